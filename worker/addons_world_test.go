@@ -29,6 +29,7 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/preview/previewtest"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/testutil/eventually"
@@ -70,9 +71,11 @@ func newAddonWorld(t *testing.T, edits ...func(*temporalclient.Options)) *addonW
 	store := storage.Store{Blobs: sets}
 	directory := &preview.Directory{Live: w.live, Cache: w.live, Store: store, Sources: w.source}
 	previewer := &preview.Previewer{Sources: w.source, Cluster: target, Store: store, Directory: directory, Now: time.Now}
+	informers := localtest.Cache(t, config)
 	w.options = worker.AddonOptions{
 		Activities: addon.Activities{
 			Client: w.live, Previewer: previewer, Store: store, System: w.system, Workflows: w.signaller, Log: localtest.Quiet(), Now: time.Now,
+			Waiter: request.Waiter{Cache: informers, Live: w.live, Informers: informers},
 		},
 		Sweep: &addon.Sweep{Client: w.live, Previewer: previewer, Workflows: w.signaller, EnsureKey: store.EnsureKey, Parallel: 2, Log: localtest.Quiet()},
 	}

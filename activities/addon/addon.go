@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/preview"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 	"example.com/fairlead/temporal/outcome"
@@ -31,6 +32,8 @@ type Activities struct {
 	// Client uses Fairlead's own identity, not the add-on service account. It must be uncached, because a cache
 	// may lag behind a workflow's writes.
 	Client client.Client
+	// Waiter waits for the answers to sync requests.
+	Waiter request.Waiter
 	// Previewer renders and plans add-ons. It reads the cluster as the add-on service account.
 	Previewer *preview.Previewer
 	// Store holds the renders, plans and inventories.

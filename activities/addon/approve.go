@@ -76,7 +76,7 @@ func (a *Activities) answerSync(ctx context.Context, in wire.SyncInput) (string,
 	answer := "approved plan " + in.Plan + " of add-on " + in.Addon.Name
 
 	if in.Fetches {
-		found, err := request.Fetch(ctx, a.Client, in.Addon.Name, in.Addon.UID)
+		found, err := request.Fetch(ctx, a.Client, a.Waiter, in.Addon.Name, in.Addon.UID)
 		if err != nil {
 			return "", err
 		}

@@ -39,6 +39,8 @@ func toStatus(w wire.AddonStatus) addons.AddonStatus {
 		Sync:                 toProgress(w.Sync),
 		DefinitionHash:       w.Definition,
 		EjectRefusal:         w.EjectRefusal,
+
+		ObservedResourceVersion: w.ObservedResourceVersion,
 	}
 	if t := w.Tests; t.Result != "" {
 		s.Tests = &addons.TestStatus{Result: addons.TestResult(t.Result), Message: t.Message, Run: t.Run, RollsBack: t.RollsBack}
@@ -119,6 +121,8 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 		Hold:                 FromHold(s.Hold),
 		Definition:           s.DefinitionHash,
 		EjectRefusal:         s.EjectRefusal,
+
+		ObservedResourceVersion: s.ObservedResourceVersion,
 	}
 	if t := s.Tests; t != nil {
 		w.Tests = wire.AddonTests{Result: string(t.Result), Message: t.Message, Run: t.Run, RollsBack: t.RollsBack}

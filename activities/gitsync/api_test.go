@@ -188,10 +188,17 @@ func TestWebhooksAreAuthenticated(t *testing.T) {
 		{"azure", "X-Fairlead-Token", token, "{}", 202},
 		{"other", "X-Gitlab-Token", token, "{}", 404},
 	} {
-		before := w.sync("Synced").ObservedInputs
+		before := w.sync("Synced")
 		got := api.post("/v1/webhooks/"+test.host, test.body, test.header, test.value)
-		if woken := w.sync("Synced").ObservedInputs != before; got != test.want || woken != (got == 202) {
+		after := w.sync("Synced")
+
+		woken := after.ObservedInputs != before.ObservedInputs
+		if got != test.want || woken != (got == 202) {
 			t.Errorf("%s %q: status %d, want %d; sync requested: %t", test.host, test.value, got, test.want, woken)
+		}
+
+		if recorded := after.ObservedResourceVersion != before.ObservedResourceVersion; recorded != woken {
+			t.Errorf("%s %q: the status records a new version: %t, want %t", test.host, test.value, recorded, woken)
 		}
 	}
 }

@@ -46,7 +46,13 @@ const (
 // status.commit keeps its previous value.
 func (p *plan) status(now time.Time) addons.GitSyncStatus {
 	s := *p.sync.Status.DeepCopy()
-	s.ObservedInputs = p.sync.Inputs()
+
+	// Each status write changes the version, so recording it at every poll would cause another write.
+	if s.ObservedInputs != p.sync.Inputs() {
+		s.ObservedInputs = p.sync.Inputs()
+		s.ObservedResourceVersion = p.sync.ResourceVersion
+	}
+
 	meta.SetStatusCondition(&s.Conditions, p.ready())
 	if p.tip == nil {
 		return s

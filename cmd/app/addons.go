@@ -30,6 +30,7 @@ import (
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/preview"
 	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/addons/source"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/starter"
@@ -152,7 +153,7 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	return &worker.AddonOptions{
 		Activities: addon.Activities{
 			Client: r.live, Previewer: previewer, Store: store, System: s.system, Workflows: workflows, Log: r.log, Now: time.Now,
-			Drift: drift, Values: values,
+			Drift: drift, Values: values, Waiter: request.Waiter{Cache: r.mgr.GetClient(), Live: r.live, Informers: r.mgr.GetCache()},
 		},
 		Sweep: &addon.Sweep{
 			Client: r.mgr.GetClient(), Previewer: previewer, Workflows: workflows, EnsureKey: store.EnsureKey, CheckDrift: drift.Check,

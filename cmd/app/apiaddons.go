@@ -39,6 +39,7 @@ func (r *runner) servedAddons(sources *source.Sources, record func(api.Activity)
 
 	return &server.Addons{
 		Cache:     r.mgr.GetClient(),
+		Informers: r.mgr.GetCache(),
 		Objects:   r.live,
 		Sets:      sets,
 		Inspector: inspector,

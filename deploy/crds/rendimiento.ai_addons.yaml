@@ -1813,6 +1813,12 @@ spec:
                   dependency readiness that this status reflects.
                 maxLength: 64
                 type: string
+              observedResourceVersion:
+                description: |-
+                  observedResourceVersion is the metadata.resourceVersion at which observedInputs was read. This status answers every
+                  request up to that version.
+                maxLength: 64
+                type: string
               operation:
                 description: operation is the ID of the Temporal workflow of the current
                   or last sync, rollback or uninstall.

@@ -551,6 +551,12 @@ spec:
                   observedInputs identifies the metadata.generation and the value of the rendimiento.ai/refresh annotation that
                   this status reflects.
                 type: string
+              observedResourceVersion:
+                description: |-
+                  observedResourceVersion is the metadata.resourceVersion at which observedInputs was read. This status answers every
+                  request up to that version.
+                maxLength: 64
+                type: string
               pendingRemoval:
                 description: |-
                   pendingRemoval is a removal that is waiting for approval, because it would delete several Addons and more

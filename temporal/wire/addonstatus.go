@@ -12,6 +12,8 @@ type AddonStatus struct {
 	Message            string `json:"message,omitempty"`
 	ObservedGeneration int64  `json:"observedGeneration,omitempty"`
 	ObservedInputs     string `json:"observedInputs,omitempty"`
+	// ObservedResourceVersion changes only together with ObservedInputs.
+	ObservedResourceVersion string `json:"observedResourceVersion,omitempty"`
 	// Warning lists problems that did not prevent the last sync.
 	Warning string `json:"warning,omitempty"`
 	// Uncorrectable and UncorrectableObjects are those of the last AddonPreview. The pointer keeps the status comparable.

@@ -21,7 +21,6 @@ import (
 
 	temporalclient "go.temporal.io/sdk/client"
 	"k8s.io/client-go/rest"
-	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/deploy"
@@ -88,27 +87,10 @@ func startStack(t *testing.T) *stack {
 	config.QPS = -1
 	config.WarningHandler = rest.NoWarnings{}
 	s.kube = localtest.Client(t, config)
-	s.startCache(t, config)
+	s.cached = localtest.Cache(t, config)
 	s.serveWebhook(t)
 
 	return s
-}
-
-func (s *stack) startCache(t *testing.T, config *rest.Config) {
-	informers, err := cache.New(config, cache.Options{Scheme: s.kube.Scheme()})
-	must(t, err)
-
-	stopped := make(chan error)
-
-	go func() { stopped <- informers.Start(t.Context()) }()
-
-	t.Cleanup(func() { must(t, <-stopped) })
-
-	if !informers.WaitForCacheSync(t.Context()) {
-		t.Fatal("the watches did not start")
-	}
-
-	s.cached = informers
 }
 
 // sweep returns when a sweep that started after the call has ended. Concurrent callers share it.

@@ -100,8 +100,7 @@ func (s *State) beside(c wire.AddonClaim, status wire.AddonStatus, next *candida
 	}
 
 	status.WaitingFor = cmp.Or(status.WaitingFor, next.WaitingFor)
-	status.ObservedGeneration = c.Generation
-	status.ObservedInputs = c.Inputs
+	s.observe(c, &status)
 	status.AppliedSyncRequest = s.handledRequest(c, next.Offer)
 
 	return s.withPlan(status, next.Offer), next.Offer.Render

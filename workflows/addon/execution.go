@@ -21,10 +21,11 @@ type execution struct {
 
 	// decided is the claim that the job was decided on, whereas run.claimed has the latest settings.
 	decided wire.AddonClaim
-	// generation and inputs identify the newest spec that is known to have the operation's content.
-	generation int64
-	inputs     string
-	hooks      []wire.AddonHook
+	// generation, inputs and resourceVersion identify the newest spec that is known to have the operation's content.
+	generation      int64
+	inputs          string
+	resourceVersion string
+	hooks           []wire.AddonHook
 	// previewDue is true if the source may have changed since its last preview.
 	previewDue bool
 	// gaveWay is true if the last preview found a candidate that takes over.
@@ -73,6 +74,7 @@ func (o *execution) take(j job) {
 	o.decided = o.claimed
 	o.generation = o.claimed.Generation
 	o.inputs = o.claimed.Inputs
+	o.resourceVersion = o.claimed.ResourceVersion
 	o.hooks = o.claimed.Hooks
 	o.previewDue = o.reclaimLater && j.Kind != jobUninstall // a signal arrived during the preview
 

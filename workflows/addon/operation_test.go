@@ -94,6 +94,7 @@ var operationScenarios = map[string]func(p *player){
 				once.Do(func() {
 					p.mu.Lock()
 					p.claim.Inputs = "refreshed"
+					p.claim.ResourceVersion = "7"
 					p.mu.Unlock()
 					p.Signal(wire.SignalChanged, nil)
 				})
@@ -108,7 +109,9 @@ var operationScenarios = map[string]func(p *player){
 		}
 
 		p.start()
-		p.until("the running sync shows the refresh", func(o *fake) bool { return o.claim.Stored.ObservedInputs == "refreshed" })
+		p.until("the running sync shows the refresh", func(o *fake) bool {
+			return o.claim.Stored.ObservedInputs == "refreshed" && o.claim.Stored.ObservedResourceVersion == "7"
+		})
 		close(hookMayEnd)
 		p.awaitPhase(wire.AddonSynced)
 	},

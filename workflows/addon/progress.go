@@ -54,6 +54,7 @@ func (o *execution) observed() wire.AddonClaim {
 	c := o.claimed
 	c.Generation = o.generation
 	c.Inputs = o.inputs
+	c.ResourceVersion = o.resourceVersion
 
 	return c
 }

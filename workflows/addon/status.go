@@ -33,11 +33,22 @@ func (s *State) status(c wire.AddonClaim, phase, message string) wire.AddonStatu
 	status.Missing = ""
 	status.Hold = wire.AddonHold{}
 	status.WaitingFor = ""
-	status.ObservedGeneration = c.Generation
-	status.ObservedInputs = c.Inputs
 	status.Sync = cloneSync(s.Sync)
+	s.observe(c, &status)
 
 	return status
+}
+
+// observe records in status that it reflects the claim. Each status write changes the Addon's resource version, so that
+// version alone must not make status differ from the stored one.
+func (s *State) observe(c wire.AddonClaim, status *wire.AddonStatus) {
+	status.ObservedGeneration = c.Generation
+	status.ObservedInputs = c.Inputs
+	status.ObservedResourceVersion = c.ResourceVersion
+
+	if c.Inputs == s.Stored.ObservedInputs {
+		status.ObservedResourceVersion = s.Stored.ObservedResourceVersion
+	}
 }
 
 // planned returns the status with the results of a preview.

@@ -316,6 +316,7 @@ func (o *execution) judge(f runningSync, p *wire.AddonPreview, err error) runnin
 	if err == nil && subjectOfPlan(p) == o.op.Subject {
 		o.generation = o.claimed.Generation
 		o.inputs = o.claimed.Inputs
+		o.resourceVersion = o.claimed.ResourceVersion
 	} else {
 		f.next = o.state.candidateOf(f.claim, f.point(), p, err)
 	}

@@ -181,6 +181,11 @@ type GitSyncStatus struct {
 	// this status reflects.
 	// +optional
 	ObservedInputs string `json:"observedInputs,omitempty"`
+	// observedResourceVersion is the metadata.resourceVersion at which observedInputs was read. This status answers every
+	// request up to that version.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	ObservedResourceVersion string `json:"observedResourceVersion,omitempty"`
 	// sequence increases with every status write, so that an outdated write cannot overwrite a newer status.
 	// +optional
 	Sequence int64 `json:"sequence,omitempty"`

@@ -74,6 +74,11 @@ type AddonStatus struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	ObservedInputs string `json:"observedInputs,omitempty"`
+	// observedResourceVersion is the metadata.resourceVersion at which observedInputs was read. This status answers every
+	// request up to that version.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	ObservedResourceVersion string `json:"observedResourceVersion,omitempty"`
 	// sequence orders status writes. A write with a lower value is rejected.
 	// +kubebuilder:validation:Maximum=9007199254740991
 	// +optional

@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/internal/pkg/kube"
@@ -32,6 +33,28 @@ func Client(t testing.TB, config *rest.Config) client.WithWatch {
 		t.Fatal(err)
 	}
 	return c
+}
+
+// Cache returns an informer cache that runs until the test ends.
+func Cache(t testing.TB, config *rest.Config) cache.Cache {
+	t.Helper()
+
+	informers, err := cache.New(config, cache.Options{Scheme: Client(t, config).Scheme()})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	stopped := make(chan error, 1)
+
+	go func() { stopped <- informers.Start(t.Context()) }()
+
+	t.Cleanup(func() { <-stopped })
+
+	if !informers.WaitForCacheSync(t.Context()) {
+		t.Fatal("the cache did not start")
+	}
+
+	return informers
 }
 
 // Namespace creates a namespace named stem plus a random suffix, and returns its name.

@@ -9,7 +9,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -21,8 +20,6 @@ import (
 // FetchTimeout is the longest time that Fetch waits. The GitSync and the add-on each get half of it.
 const FetchTimeout = time.Minute
 
-const fetchPoll = 100 * time.Millisecond
-
 // Fetched is the result of Fetch.
 type Fetched struct {
 	// Before and After are the Addon as Fetch found it and left it.
@@ -30,22 +27,24 @@ type Fetched struct {
 	// Problem says why After may not match git, or is empty.
 	Problem string
 
-	// unreachable is true if the GitSync could not read git.
+	// unreachable is true if the GitSync's last read of git has failed.
 	unreachable bool
+	// unanswered is true if the add-on has not read its source in time, and no status shows that it cannot.
+	unanswered bool
 }
 
 // Fetch runs the add-on's GitSync, has the add-on read its source, and waits until the status shows the result. That
 // also retries a failed sync or failed tests. It approves nothing. If uid is set, another Addon of the name yields ErrGone.
-func Fetch(ctx context.Context, c ApprovalClient, name, uid string) (Fetched, error) {
+func Fetch(ctx context.Context, c ApprovalClient, w Waiter, name, uid string) (Fetched, error) {
 	f := Fetched{Before: &addons.Addon{}}
 
 	err := c.Get(ctx, client.ObjectKey{Name: name}, f.Before)
 	if err == nil {
-		err = f.syncGit(ctx, c)
+		err = f.syncGit(ctx, c, w)
 	}
 
 	if err == nil {
-		err = f.reconcile(ctx, c, cmp.Or(uid, string(f.Before.UID)))
+		err = f.reconcile(ctx, c, w, cmp.Or(uid, string(f.Before.UID)))
 	}
 
 	if apierrors.IsNotFound(err) {
@@ -60,7 +59,7 @@ func Fetch(ctx context.Context, c ApprovalClient, name, uid string) (Fetched, er
 }
 
 // syncGit runs the GitSync that defines the add-on, if there is one.
-func (f *Fetched) syncGit(ctx context.Context, c ApprovalClient) error {
+func (f *Fetched) syncGit(ctx context.Context, c ApprovalClient, w Waiter) error {
 	g := &addons.GitSync{Name: f.Before.Labels[addons.LabelGitSync]}
 	if g.Name == "" {
 		return nil
@@ -70,25 +69,29 @@ func (f *Fetched) syncGit(ctx context.Context, c ApprovalClient) error {
 
 	err := Refresh(ctx, c, g)
 	if err == nil {
-		inTime, err = poll(ctx, c, g, func() bool { return g.Status.ObservedInputs == g.Inputs() })
+		request := g.ResourceVersion
+		inTime, err = w.Await(ctx, g, FetchTimeout/2, func() bool { return gitSyncAnswers(g, request) })
 	}
 
-	switch ready := meta.FindStatusCondition(g.Status.Conditions, addons.ConditionReady); {
-	case err != nil:
+	if err != nil {
 		return client.IgnoreNotFound(err)
-	case !inTime:
-		f.Problem = fmt.Sprintf("GitSync %s has not read git within %s", g.Name, FetchTimeout/2)
-		f.unreachable = true
-	case ready != nil:
+	}
+
+	// A timeout alone says nothing about git: the workers may be busy.
+	if ready := meta.FindStatusCondition(g.Status.Conditions, addons.ConditionReady); ready != nil {
 		f.Problem = g.Status.ProblemOf(f.Before.Name)
 		f.unreachable = ready.Reason == addons.GitSyncFetchFailed
+	}
+
+	if !inTime {
+		f.Problem = fmt.Sprintf("GitSync %s has not read git within %s", g.Name, FetchTimeout/2)
 	}
 
 	return nil
 }
 
 // reconcile sets f.After, once the add-on has read its source.
-func (f *Fetched) reconcile(ctx context.Context, c ApprovalClient, uid string) error {
+func (f *Fetched) reconcile(ctx context.Context, c ApprovalClient, w Waiter, uid string) error {
 	// The definition may just have resumed or removed the add-on.
 	a := &addons.Addon{}
 	if err := cmp.Or(c.Get(ctx, client.ObjectKeyFromObject(f.Before), a), requireActive(a, uid)); err != nil {
@@ -111,18 +114,24 @@ func (f *Fetched) reconcile(ctx context.Context, c ApprovalClient, uid string) e
 		return nil
 	}
 
-	inTime, err := poll(ctx, c, a, func() bool {
-		sync := a.Status.Sync
-		waitsBehindSync := sync != nil && sync.Next != "" && sync.NextGeneration >= a.Generation
+	request := a.ObjectMeta
 
-		return waitsBehindSync || StatusIsCurrent(ctx, c, a)
+	inTime, err := w.Await(ctx, a, FetchTimeout/2, func() bool {
+		sync := a.Status.Sync
+		waitsBehindSync := sync != nil && sync.Next != "" && sync.NextGeneration >= request.Generation
+
+		return waitsBehindSync || w.AddonAnswers(ctx, a, request.ResourceVersion)
 	})
+
+	// The plan is then an earlier one.
+	sourceUnreachable := a.Status.Phase == addons.PhaseError && f.Plan() != ""
+	f.unanswered = !inTime && !sourceUnreachable
 
 	switch {
 	case f.Problem != "":
 	case !inTime:
 		f.Problem = fmt.Sprintf("the add-on has not read its source within %s", FetchTimeout/2)
-	case a.Status.Phase == addons.PhaseError && f.Plan() != "": // the source is unreachable, and the plan is an earlier one
+	case sourceUnreachable:
 		f.Problem = a.Status.Message
 	}
 
@@ -131,31 +140,17 @@ func (f *Fetched) reconcile(ctx context.Context, c ApprovalClient, uid string) e
 
 func isOutdated(err error) bool { return errors.Is(err, ErrNoPlan) || errors.Is(err, ErrOtherPlan) }
 
-// poll reads o again and again until `done` is true. inTime is false if that takes too long.
-func poll[T any, P interface {
-	*T
-	client.Object
-}](ctx context.Context, c Getter, o P, done func() bool) (inTime bool, err error) {
-	err = wait.PollUntilContextTimeout(ctx, fetchPoll, FetchTimeout/2, false, func(context.Context) (bool, error) {
-		// Decoding into o would retain the fields that have since been cleared.
-		var latest T
-		if err := c.Get(ctx, client.ObjectKeyFromObject(o), P(&latest)); err != nil {
-			return false, err
-		}
-
-		*o = latest
-
-		return done(), nil
-	})
-	if wait.Interrupted(err) {
-		return false, ctx.Err()
+// Plan returns the hash of the plan that the request may approve, or "".
+func (f Fetched) Plan() string {
+	if f.unanswered {
+		return ""
 	}
 
-	return err == nil, err
+	return f.pendingPlan()
 }
 
-// Plan returns the hash of the plan that an approval would apply, or "".
-func (f Fetched) Plan() string {
+// pendingPlan returns the hash of the plan that an approval would apply, or "".
+func (f Fetched) pendingPlan() string {
 	s := &f.After.Status
 	hash := cmp.Or(s.Plan, &addons.Plan{}).Hash
 	begun := s.Sync != nil && s.Sync.PlanHash == hash && s.Summarize().WaitingFor != addons.WaitingForApproval
@@ -181,6 +176,8 @@ func (f Fetched) Answer() (string, error) {
 	}
 
 	switch {
+	case f.unanswered && f.pendingPlan() != "":
+		return "", fmt.Errorf("%w; nothing was approved: try again, or approve the waiting plan with: fairlead addon sync %s --plan %s", problem, a.Name, f.pendingPlan())
 	case f.Plan() != "" && (waitingFor == addons.WaitingForApproval || addons.HoldReason(waitingFor).Overridable()):
 		const format = "nothing was approved, because add-on %s has a new plan: review it with `fairlead addon diff %[1]s`, then run: fairlead addon sync %[1]s --plan %s"
 

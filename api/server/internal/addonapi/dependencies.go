@@ -3,6 +3,7 @@ package addonapi
 import (
 	"context"
 
+	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -13,8 +14,9 @@ import (
 
 // Addons holds the dependencies of the add-on routes. Cache, Objects and Sets are required.
 type Addons struct {
-	// Cache reads Addon objects.
-	Cache client.Reader
+	// Cache reads Addons and GitSyncs, and Informers report its changes to waiting requests.
+	Cache     client.Reader
+	Informers cache.Informers
 	// Objects reads and writes Addons, and patches GitSyncs, without a cache.
 	Objects request.RemovalClient
 	// Sets reads stored plans and signs approvals.

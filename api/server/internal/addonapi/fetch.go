@@ -31,7 +31,7 @@ func (h views) fetchAddon(w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithTimeout(r.Context(), request.FetchTimeout+httpapi.KubeWriteTimeout)
 	defer cancel()
 
-	found, err := request.Fetch(ctx, h.store.objects, name, "")
+	found, err := request.Fetch(ctx, h.store.objects, h.store.waiter, name, "")
 	if err != nil {
 		return refusalOfSync(r, err)
 	}

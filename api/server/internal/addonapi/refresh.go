@@ -6,9 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/wait"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
@@ -28,9 +25,9 @@ func (s store) refreshAddon(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	// If an earlier refresh is still pending, wait for it instead of requesting another. Each refresh makes the
-	// status outdated again, so a client that keeps retrying would never see a slow add-on become current.
-	previous, refreshed := before.Annotations[addons.AnnotationRefresh]
+	// If an earlier refresh is still pending, wait for it instead of requesting another. Otherwise a client that keeps
+	// retrying would never get an answer from an add-on that takes longer than refreshTimeout.
+	_, refreshed := before.Annotations[addons.AnnotationRefresh]
 
 	pending := refreshed && !request.StatusIsCurrent(r.Context(), s.cache, before)
 	if !pending {
@@ -41,9 +38,8 @@ func (s store) refreshAddon(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	current := s.awaitReconcile(r.Context(), before, func(latest *addons.Addon) bool {
-		return pending || latest.Annotations[addons.AnnotationRefresh] != previous
-	})
+
+	current := s.awaitReconcile(r.Context(), before, func(*addons.Addon) bool { return true })
 	httpapi.Respond(w, http.StatusOK, map[string]bool{"current": current})
 	return nil
 }
@@ -63,13 +59,15 @@ func (s store) recordOutage(r *http.Request, objects []api.ObjectHealth) {
 	}
 }
 
-// awaitReconcile polls the cache for up to refreshTimeout. It returns true once the cached Addon contains the
-// caller's write and its status is up to date. hasWrite reports whether an Addon contains that write.
-func (s store) awaitReconcile(ctx context.Context, addon *addons.Addon, hasWrite func(*addons.Addon) bool) bool {
-	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, refreshTimeout, false, func(ctx context.Context) (bool, error) {
-		var latest addons.Addon
-		err := s.cache.Get(ctx, client.ObjectKeyFromObject(addon), &latest)
-		return err == nil && hasWrite(&latest) && request.StatusIsCurrent(ctx, s.cache, &latest), err
+// awaitReconcile waits for up to refreshTimeout. It returns true once the status reflects addon, which is the result of the
+// caller's write, and the latest Addon meets the condition.
+func (s store) awaitReconcile(ctx context.Context, addon *addons.Addon, condition func(*addons.Addon) bool) bool {
+	latest := addon.DeepCopy()
+
+	// An error leaves the request in place, as a timeout does.
+	inTime, _ := s.waiter.Await(ctx, latest, refreshTimeout, func() bool {
+		return condition(latest) && s.waiter.AddonAnswers(ctx, latest, addon.ResourceVersion)
 	})
-	return err == nil
+
+	return inTime
 }

@@ -17,6 +17,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/addons/request"
 	"example.com/fairlead/internal/pkg/access"
 	"example.com/fairlead/internal/status/timeline"
 	"example.com/fairlead/temporal/temporalui"
@@ -56,7 +57,9 @@ type Routes struct {
 
 // New returns the routes.
 func New(o Options) *Routes {
-	return &Routes{options: o, store: store{o.Cache, o.Objects}, syncs: gitSyncs{o.Live, o.Objects, o.Log, o.GitBase}}
+	waiter := request.Waiter{Cache: o.Cache, Live: o.Objects, Informers: o.Informers}
+
+	return &Routes{options: o, store: store{o.Cache, o.Objects, waiter}, syncs: gitSyncs{o.Live, o.Objects, o.Log, o.GitBase}}
 }
 
 // Register adds the routes to r, which must authenticate the caller. serve responds to the errors that remain.

@@ -34,6 +34,7 @@ type store struct {
 	cache client.Reader
 	// objects has no cache.
 	objects request.RemovalClient
+	waiter  request.Waiter
 }
 
 // list returns all Addons, sorted by name. They share memory with the cache and must not be modified.

@@ -45,7 +45,7 @@ worker:
     - *activity
   addonsCluster:
     - {apiGroups: [rendimiento.ai], resources: [addons], verbs: [get, list, watch, create, update, patch, delete]}
-    - {apiGroups: [rendimiento.ai], resources: [gitsyncs], verbs: [get, list, patch]}
+    - {apiGroups: [rendimiento.ai], resources: [gitsyncs], verbs: [get, list, watch, patch]}
     - {apiGroups: [rendimiento.ai], resources: [addons/status, gitsyncs/status], verbs: [get, update, patch]}
     - {apiGroups: [rendimiento.ai], resources: [addons/finalizers], verbs: [update]}
     # For serviceAccountRef. This adds no power: the worker may already act as rendimiento-addons, a cluster-admin.
@@ -75,7 +75,7 @@ api:
     - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get]}
   addonsCluster:
     - {apiGroups: [rendimiento.ai], resources: [addons], verbs: [get, list, watch, patch, delete]}
-    - {apiGroups: [rendimiento.ai], resources: [gitsyncs], verbs: [get, list, patch]}
+    - {apiGroups: [rendimiento.ai], resources: [gitsyncs], verbs: [get, list, watch, patch]}
     - {apiGroups: [""], resources: [events], verbs: [list]}
   addonsRelease:
     - {apiGroups: [""], resources: [secrets], verbs: [get]}
