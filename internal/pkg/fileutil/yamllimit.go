@@ -11,7 +11,6 @@ import (
 	"regexp"
 
 	"go.yaml.in/yaml/v3"
-	kyaml "sigs.k8s.io/yaml"
 )
 
 // This file refuses YAML that would take far more memory to decode than its length suggests.
@@ -45,18 +44,31 @@ var (
 // ErrYAMLLimit means that a text is past a YAMLLimit. An error that wraps it quotes nothing from the text.
 var ErrYAMLLimit = errors.New("it exceeds the limit")
 
-// Check returns an error that wraps ErrYAMLLimit if the documents in data together exceed the limit. It expands
-// nothing.
+// Check returns the error of Read.
+func (l YAMLLimit) Check(data []byte) error { return l.Read(data).Err }
+
+// Read measures the documents in data together, and expands nothing. If they exceed the limit, the result's error wraps
+// ErrYAMLLimit.
 //
-// Check leaves a syntax error to the caller, unless the text may have aliases. It then returns the error, because
+// Read leaves a syntax error to the decoder, unless the text may have aliases. It then returns the error, because
 // another parser might accept the text and expand them.
-func (l YAMLLimit) Check(data []byte) error {
-	// The syntax tree itself may be too large to build.
-	if err := l.checkSize(yamlSize{values: estimateValues(data)}); err != nil {
-		return err
+func (l YAMLLimit) Read(data []byte) CheckedYAML {
+	size, err := l.measureText(data)
+	if err != nil {
+		return CheckedYAML{Err: err}
 	}
 
-	var total yamlSize
+	return CheckedYAML{data: data, size: size}
+}
+
+func (l YAMLLimit) measureText(data []byte) (total yamlSize, _ error) {
+	// The syntax tree itself may be too large to build. The estimate is quicker than the count, and accepts most texts
+	// even with the third that it may miss.
+	if estimateValues(data) > l.values*2/3 {
+		if err := l.checkSize(yamlSize{values: countValues(data, l.values)}); err != nil {
+			return total, err
+		}
+	}
 
 	anchors := map[*yaml.Node]yamlSize{}
 
@@ -67,17 +79,18 @@ func (l YAMLLimit) Check(data []byte) error {
 
 		switch {
 		case errors.Is(err, io.EOF):
-			return nil
+			return total, nil
 		case err != nil && (!mayHaveAliases(data) || json.Valid(data)):
-			return l.checkJSON(data)
+			total = l.measureJSON(data)
+			return total, l.checkSize(total)
 		case err != nil:
-			return err
+			return total, err
 		}
 
 		total.add(l.measure(document.Content[0], anchors))
 
 		if err := l.checkSize(total); err != nil {
-			return err
+			return total, err
 		}
 	}
 }
@@ -86,15 +99,6 @@ func (l YAMLLimit) Check(data []byte) error {
 var anchor = regexp.MustCompile(`(^|\W)&[\w\x00-]`)
 
 func mayHaveAliases(data []byte) bool { return bytes.ContainsRune(data, '*') && anchor.Match(data) }
-
-// Unmarshal is Check followed by the Unmarshal of sigs.k8s.io/yaml.
-func (l YAMLLimit) Unmarshal(data []byte, into any, options ...kyaml.JSONOpt) error {
-	if err := l.Check(data); err != nil {
-		return err
-	}
-
-	return kyaml.Unmarshal(data, into, options...)
-}
 
 // yamlSize is the size of a node with its aliases expanded.
 type yamlSize struct {
@@ -125,9 +129,9 @@ func (l YAMLLimit) checkSize(s yamlSize) error {
 	return nil
 }
 
-// checkJSON measures a text as far as it is JSON. The YAML parser rejects some valid JSON, such as surrogate pairs.
-func (l YAMLLimit) checkJSON(data []byte) error {
-	size := yamlSize{bytes: len(data)}
+// measureJSON measures a text as far as it is JSON. The YAML parser rejects some valid JSON, such as surrogate pairs.
+func (l YAMLLimit) measureJSON(data []byte) yamlSize {
+	size := yamlSize{bytes: len(data), values: countValues(data, l.values)}
 	tokens := jsontext.NewDecoder(bytes.NewReader(data), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 
 	for _, err := tokens.ReadToken(); err == nil; _, err = tokens.ReadToken() {
@@ -135,23 +139,7 @@ func (l YAMLLimit) checkJSON(data []byte) error {
 		size.depth = max(size.depth, tokens.StackDepth())
 	}
 
-	return l.checkSize(size)
-}
-
-// estimateValues counts two values, a key and its value, for each character that may introduce an entry. It counts
-// those in strings and comments too, and at worst misses a third of the values.
-func estimateValues(data []byte) (values int) {
-	for i, c := range data {
-		// Some line breaks are not ASCII.
-		endsWord := i+1 == len(data) || data[i+1] <= ' ' || data[i+1] > '~'
-		isBlockIndicator := endsWord && (c == ':' || c == '-' || c == '?')
-
-		if isBlockIndicator || c == ',' || c == '[' || c == '{' {
-			values += 2
-		}
-	}
-
-	return values
+	return size
 }
 
 // measure visits each node once: anchors stores the sizes that aliases refer to.

@@ -35,7 +35,7 @@ func TestYAMLLimit(t *testing.T) {
 		"depth within the limit":      {nested(199, "x"), accepted},
 		"depth past the limit":        {nested(200, "x"), tooDeep},
 		"depth through an alias":      {"a: &a " + nested(150, "x") + "\nb: " + nested(150, "*a"), tooDeep},
-		"many values before an error": {"[" + strings.Repeat("a,", 3000), tooMany},
+		"many values before an error": {"[" + strings.Repeat("a,", 6000), tooMany},
 		"many duplicate keys":         {strings.Repeat("a:\n", 448), "it exceeds the limit of 100000 pairs of duplicate keys"},
 		"JSON that is not YAML":       {`["\ud83d\ude00 & *"]`, accepted},
 		"deep JSON that is not YAML":  {`["\ud83d\ude00", ` + nested(200, "1") + "]", tooDeep},
