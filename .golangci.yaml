@@ -73,6 +73,19 @@ linters:
         - pattern: ^log\.(Fatal|Panic)(f|ln)?$
           pkg: ^log$
           msg: "library code must not exit or panic: return an error to main"
+        # Rules whose message contains "YAML limit" apply only where a repository is read; see exclusions.
+        - pattern: ^\w+\.(Unmarshal(Strict)?|Load|New(YAML(To|Or)JSON)?Decoder|NewLoader|(YAML)?ToJSON(Strict)?|(Must)?Parse|ReadFile|ConvertJSONToYamlNode)$
+          pkg: ^(sigs\.k8s\.io/yaml(/.*)?|(go\.yaml\.in/yaml/|gopkg\.in/yaml\.)v\d|k8s\.io/apimachinery/pkg/util/yaml|sigs\.k8s\.io/kustomize/kyaml/yaml)$
+          msg: &decoder "this decoder has no YAML limit: use fileutil.YAMLLimit.Read, or run it in an isolate.Job"
+        - pattern: ^\w+\.(ByteReader|ByteReadWriter|FromBytes|ParseAll|LocalPackage\w+|Factory\.\w*FromBytes|Kustomization\.Unmarshal|MakeKustomizer)$
+          pkg: ^sigs\.k8s\.io/kustomize/
+          msg: *decoder
+        - pattern: ^\w+\.(ReadValues(File)?|LoadChartfile|LoadIndexFile|SortManifests)$
+          pkg: ^helm\.sh/
+          msg: *decoder
+        - pattern: ^manifest\.(Parse|ParseHelm|Values)$
+          pkg: ^example\.com/fairlead/internal/addons/manifest$
+          msg: "this parser has no YAML limit: use manifest.ParseHelmWithin or manifest.ValuesWithin, or run it in an isolate.Job"
 
     # The layers of docs/development/architecture.md, from the bottom up. An entry is a prefix, unless it ends with $, and
     # the longest one that matches decides. Tests, and the helper packages whose name ends with "test", may import any layer.
@@ -210,6 +223,18 @@ linters:
       - linters: [forbidigo] # commands and the local stack print to standard output
         path: ^([^/]+\.go|deploy/local/.*|temporal/devserver/main\.go)$
         text: standard output
+      - linters: [forbidigo]
+        path-except: ^(internal/addons|activities|api/server)/
+        text: YAML limit
+      - linters: [forbidigo] # tests decode their own fixtures
+        path: (_test\.go$|/[a-z]+test/)
+        text: YAML limit
+      - linters: [forbidigo] # these files decode only in the limited child: for a build, a chart or a substitution
+        path: ^internal/addons/(folder/(admit|aliases|directory|expand|generator|guess|inflate|kustomize|own|patch|plain|plugin|remote|secrets|targets)|render/(ownapis|render|set)|source/objects)\.go$
+        text: YAML limit
+      - linters: [forbidigo] # these implement the child's parsers, which manifest/checked.go calls after it has measured
+        path: ^internal/addons/manifest/(checked|duplicate|yaml)\.go$
+        text: YAML limit
       - linters: [gosec] # tests run programs, write files and listen on loopback
         path: _test\.go$
       - linters: [gocyclo] # all subtests of a test count as one function

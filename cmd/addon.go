@@ -150,7 +150,7 @@ func (r *renderOptions) runChart(ctx context.Context, out, errs io.Writer) error
 	if err != nil {
 		return fmt.Errorf("--%s: %w", flagChart, err)
 	}
-	req, err := r.request(errs)
+	req, err := r.request(ctx, errs)
 	if err != nil {
 		return err
 	}
@@ -162,28 +162,39 @@ func (r *renderOptions) runChart(ctx context.Context, out, errs io.Writer) error
 	return err
 }
 
-func (r *renderOptions) request(errs io.Writer) (render.Request, error) {
+func (r *renderOptions) request(ctx context.Context, errs io.Writer) (render.Request, error) {
 	caps, err := render.Offline(r.kubeVersion, r.apiVersions)
 	if err != nil {
 		return render.Request{}, fmt.Errorf("--%s: %w", flagKubeVersion, err)
 	}
 	req := render.Request{Release: r.release, Namespace: r.namespace, Capabilities: caps, SkipSchemaValidation: r.skipSchema, HelmVersion: r.helmVersion}
+
+	var files []render.NamedText
+
 	for _, file := range r.values {
 		text, err := os.ReadFile(file) // #nosec G304 -- named on the command line
 		if err != nil {
 			return render.Request{}, fmt.Errorf("--%s: %w", flagValues, err)
 		}
 
-		documents, ignored := render.ValuesDocuments(text, render.IsHelm4(r.helmVersion))
+		files = append(files, render.NamedText{Name: file, Text: text})
+	}
+
+	if err := render.TryTogether(ctx, files...); err != nil {
+		return render.Request{}, fmt.Errorf("--%s: %w", flagValues, err)
+	}
+
+	for _, file := range files {
+		documents, ignored := render.ValuesDocuments(file.Text, render.IsHelm4(r.helmVersion))
 		for _, document := range documents {
 			values, err := render.HelmValues(document)
 			if err != nil {
-				return render.Request{}, fmt.Errorf("--%s: %s: %w", flagValues, file, err)
+				return render.Request{}, fmt.Errorf("--%s: %s: %w", flagValues, file.Name, err)
 			}
 			req.Values = render.Merge(req.Values, values)
 		}
 		if ignored {
-			_, _ = fmt.Fprintf(errs, "warning: "+render.IgnoredDocumentsFormat+"\n", file)
+			_, _ = fmt.Fprintf(errs, "warning: "+render.IgnoredDocumentsFormat+"\n", file.Name)
 		}
 	}
 	return req, nil

@@ -1,6 +1,7 @@
 package gitsync_test
 
 import (
+	"strings"
 	"testing"
 
 	"example.com/fairlead/activities/gitsync"
@@ -70,5 +71,24 @@ func TestAnUnbuiltFolderFollowsOnlyWhatItMayRead(t *testing.T) {
 				t.Errorf("after a change to %s, the pin of %s moved = %t", step.file, name, moved)
 			}
 		}
+	}
+}
+
+// The worker does not decode such a kustomization, so any file may be one that it names.
+func TestAnUnbuiltFolderPastTheYAMLLimitFollowsEveryCommit(t *testing.T) {
+	w := newFixture(t, files{
+		"addons/web.yaml":        "{name: web, namespace: web, git: {path: web}}",
+		"web/kustomization.yaml": "resources: [missing.yaml]\ns: &s " + strings.Repeat("x", 100_000) + "\nr: [" + strings.Repeat("*s,", 200) + "]\n",
+	})
+	worker := gitsync.New(w.client, w.source)
+	_, err := w.run(worker)
+	w.must(err)
+
+	commit := w.Push("Change another file", files{"other.yaml": configMap("changed")})
+	_, err = w.run(worker)
+	w.must(err)
+
+	if got := w.addon("web").Spec.Source.Git.Revision; got != commit {
+		t.Errorf("revision = %s, want %s", got, commit)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	pipeline "example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 var errSymlink = errors.New("a symlink hides which files are read")
@@ -30,7 +31,7 @@ func contentOf(ctx context.Context, spec *addons.AddonSpec, files fs.FS) ([]byte
 	if err == nil || ctx.Err() != nil {
 		return content, err
 	}
-	r := references{files: files, found: map[string]string{}, scanned: map[[2]string]bool{}}
+	r := references{files: files, found: map[string]string{}, scanned: map[[2]string]bool{}, budget: fileutil.ConfigYAML.Budget()}
 	from := spec.Source.Git
 	for _, name := range append([]string{from.Path, from.Manifests}, spec.ValuesFiles...) {
 		if name != "" {
@@ -49,7 +50,9 @@ type references struct {
 	found map[string]string
 	// scanned holds each file or text that was searched for paths, and the folder that those are relative to.
 	scanned map[[2]string]bool
-	err     error
+	// budget is shared, because a text stays decoded while those that it names are scanned.
+	budget *fileutil.YAMLBudget
+	err    error
 }
 
 // follow adds the file or folder that a text in dir names, if there is one.
@@ -116,7 +119,12 @@ func (r *references) scanFile(dir, name string) {
 
 // scan takes every string in a YAML text for a path, so that it depends on no list of kustomize's fields.
 func (r *references) scan(dir string, text []byte) {
-	documents, _ := manifest.Values(dir, text) // a build cannot read the paths in invalid YAML either
+	// A build cannot read the paths in invalid YAML either. It may read those in a text past the limit.
+	documents, err := manifest.ValuesWithin(r.budget, dir, text)
+	if errors.Is(err, fileutil.ErrYAMLLimit) {
+		r.err = err
+	}
+
 	r.scanValue(dir, documents)
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/intstr"
 	kjson "sigs.k8s.io/json"
-	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/pkg/fileutil"
 )
@@ -49,11 +48,7 @@ func (e entry) same(other entry) bool {
 func parseFile(data []byte, types []string) (_ []entry, err error) {
 	defer func() { err = fileutil.ExplainYAMLError(data, err) }()
 
-	if err := fileutil.ConfigYAML.Check(data); err != nil {
-		return nil, err
-	}
-
-	asJSON, err := yaml.YAMLToJSONStrict(data)
+	asJSON, err := fileutil.ConfigYAML.Read(data).StrictJSON()
 	if err != nil {
 		return nil, err
 	}

@@ -110,13 +110,9 @@ func setFields(l *settingstore.EntryList, name string, given *yaml.Node) error {
 
 // settingsIn returns the settings that Set can change, of each provider in a file.
 func settingsIn(text []byte) map[string]api.ProviderSettings {
-	if fileutil.ConfigYAML.Check(text) != nil {
-		return nil
-	}
-
 	var file struct{ Providers []yaml.Node }
 
-	_ = yaml.Unmarshal(text, &file) // an invalid file has no settings to show
+	_ = fileutil.ConfigYAML.Read(text).UnmarshalV3(&file) // an invalid file has no settings to show
 	all := map[string]api.ProviderSettings{}
 
 	for _, entry := range file.Providers {

@@ -11,7 +11,6 @@ import (
 
 	"k8s.io/utils/ptr"
 	kjson "sigs.k8s.io/json"
-	"sigs.k8s.io/yaml"
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -60,12 +59,13 @@ func parseTokens(data []byte) (tokensFile, error) {
 		return f, nil
 	}
 
-	if err := fileutil.ConfigYAML.Check(data); err != nil {
-		return f, err
+	checked := fileutil.ConfigYAML.Read(data)
+	if checked.Err != nil {
+		return f, checked.Err
 	}
 
-	if err := yaml.UnmarshalStrict(data, &f); err != nil {
-		if unknown := unknownFieldsIn(data, &f); unknown != nil {
+	if err := checked.UnmarshalStrict(&f); err != nil {
+		if unknown := unknownFieldsIn(checked, &f); unknown != nil {
 			err = unknown
 		}
 		return f, fmt.Errorf("it must be YAML of the form tokens: [{name, sha256, scopes, namespaces, quota: {leases, waiting}, byteLimit: {daily, monthly, resetDay}}]: %w", err)
@@ -93,8 +93,8 @@ func parseTokens(data []byte) (tokensFile, error) {
 }
 
 // unknownFieldsIn returns an error that names the unknown fields in data, or nil if there are none.
-func unknownFieldsIn(data []byte, v any) error {
-	text, err := yaml.YAMLToJSONStrict(data)
+func unknownFieldsIn(data fileutil.CheckedYAML, v any) error {
+	text, err := data.StrictJSON()
 	if err != nil {
 		return nil // the caller reports syntax errors
 	}

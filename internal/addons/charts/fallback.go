@@ -6,8 +6,6 @@ import (
 	"io"
 	"os"
 
-	"go.yaml.in/yaml/v2"
-
 	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/internal/pkg/fileutil"
 )
@@ -19,7 +17,7 @@ const maxWholeIndex = 32 << 20
 type wholeIndex struct {
 	// charts has the versions of each chart. It is nil if the index is invalid or larger than maxWholeIndex.
 	charts map[string][]release
-	// refusal is the error of fileutil.LargeYAML.Check.
+	// refusal is the error of fileutil.LargeYAML.Read.
 	refusal error
 }
 
@@ -62,8 +60,9 @@ func decodeIndex(file *os.File) wholeIndex {
 		return wholeIndex{}
 	}
 
-	if err := fileutil.LargeYAML.Check(data); err != nil {
-		return wholeIndex{refusal: err}
+	text := fileutil.LargeYAML.Read(data)
+	if text.Err != nil {
+		return wholeIndex{refusal: text.Err}
 	}
 
 	var index struct {
@@ -71,7 +70,7 @@ func decodeIndex(file *os.File) wholeIndex {
 		Entries    map[string][]release `yaml:"entries"`
 	}
 	// Like Helm, reject duplicate keys and require apiVersion.
-	if yaml.UnmarshalStrict(data, new(any)) != nil || yaml.Unmarshal(data, &index) != nil || index.APIVersion == "" {
+	if text.UnmarshalV2Strict(new(any)) != nil || text.UnmarshalV2(&index) != nil || index.APIVersion == "" {
 		return wholeIndex{}
 	}
 

@@ -33,14 +33,10 @@ func wholeReleases(index io.Reader, chart string) ([]release, error) {
 		return nil, fetch.Temporary("read the index: %w", err)
 	}
 
-	if err := fileutil.ConfigYAML.Check(text); err != nil {
-		return nil, yamlError(err, 1)
-	}
-
 	var all struct {
 		Entries map[string]yaml.Node `yaml:"entries"`
 	}
-	if err := yaml.Unmarshal(text, &all); err != nil {
+	if err := fileutil.ConfigYAML.Read(text).UnmarshalV3(&all); err != nil {
 		return nil, yamlError(err, 1)
 	}
 	node, ok := all.Entries[chart]

@@ -6,8 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	"example.com/fairlead/internal/pkg/fetch"
 	"example.com/fairlead/internal/pkg/fileutil"
 )
@@ -58,17 +56,13 @@ func parseSection(index io.ReaderAt, part section, withName bool, limit int64) (
 		return nil, fetch.Temporary("read the index: %w", err)
 	}
 
-	if err := fileutil.ConfigYAML.Check(text); err != nil {
-		return nil, yamlError(err, part.line)
-	}
-
 	var list []release
 	named := map[string][]release{}
 	into := any(&list)
 	if withName {
 		into = &named
 	}
-	if err := yaml.Unmarshal(text, into); err != nil {
+	if err := fileutil.ConfigYAML.Read(text).UnmarshalV3(into); err != nil {
 		return nil, yamlError(err, part.line)
 	}
 	for _, versions := range named {

@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"io"
 
-	"go.yaml.in/yaml/v3"
-
 	"example.com/fairlead/internal/pkg/fetch"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // maxCharts limits the number of charts in the index.yaml of a Helm repository. That bounds the size of the
@@ -181,7 +180,7 @@ func keyText(text []byte) string {
 		return string(text)
 	}
 	var name string
-	if err := yaml.Unmarshal(bytes.TrimSpace(text), &name); err != nil {
+	if err := fileutil.ConfigYAML.Read(bytes.TrimSpace(text)).UnmarshalV3(&name); err != nil {
 		return ""
 	}
 	return name

@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/internal/addons/definition"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/git/giturl"
+	"example.com/fairlead/internal/pkg/fileutil"
 	"example.com/fairlead/internal/pkg/kube/unreadable"
 )
 
@@ -36,6 +37,10 @@ const cachedGuesses = 100_000
 
 // cachedFiles is the maximum number of parsed definition files that are cached between polls.
 const cachedFiles = 10_000
+
+// ordinaryDefinition is the length in bytes up to which a definition does not count toward the size of all of them, so
+// that large files cannot crowd out ordinary ones.
+const ordinaryDefinition = 8 << 10
 
 var nameLine = regexp.MustCompile(`(?m)^\x{feff}?name:[^\n\w]*([a-z0-9-]+)`)
 
@@ -70,6 +75,8 @@ type Checkout struct {
 	// byPath and byName hold indexes into Files.
 	byPath map[string]int
 	byName map[string][]int
+	// expansion and size are the budgets of all definitions, which are in memory together.
+	expansion, size *fileutil.YAMLBudget
 }
 
 // File is a definition file.
@@ -175,6 +182,9 @@ func (c *Checkout) read() (*Checkout, error) {
 
 func (c *Checkout) find() error {
 	c.byPath, c.byName = map[string]int{}, map[string][]int{}
+	c.expansion = fileutil.ConfigYAML.BudgetBeyond(fileutil.AnyLength)
+	c.size = fileutil.LargeYAML.BudgetBeyond(ordinaryDefinition)
+
 	_, err := fs.ReadDir(c.FS, c.Folder)
 	if c.FolderMissing = errors.Is(err, fs.ErrNotExist); c.FolderMissing {
 		return nil
@@ -209,6 +219,14 @@ type version struct {
 	id   git.ObjectID
 }
 
+// cachedFile is a file that has been measured. It is parsed once it fits into the budgets of a commit.
+type cachedFile struct {
+	File
+
+	measured fileutil.CheckedYAML
+	isParsed bool
+}
+
 func (c *Checkout) add(file string, e fs.DirEntry) error {
 	info, err := e.Info()
 	if err != nil {
@@ -217,19 +235,36 @@ func (c *Checkout) add(file string, e fs.DirEntry) error {
 	id, inGit := info.Sys().(git.ObjectID)
 	key := version{file, e.Type(), id}
 	cached, _ := c.parsed.Get(key)
-	f, ok := cached.(File)
+	f, ok := cached.(cachedFile)
 	if !ok {
-		f = File{Path: file, Name: strings.TrimSuffix(e.Name(), path.Ext(file))}
+		f.File = File{Path: file, Name: strings.TrimSuffix(e.Name(), path.Ext(file))}
 		// A dangling symbolic link in a working copy cannot be read. That error is ignored, because parse rejects
 		// links anyway.
 		if f.Text, err = fs.ReadFile(c.FS, file); err != nil && e.Type().IsRegular() {
 			return err
 		}
-		f.parse(e.Type())
+
+		f.measured = fileutil.ConfigYAML.Read(f.Text)
 	}
-	if !ok && inGit {
+
+	// parse reports a file that exceeds the limit alone.
+	refusal := c.size.Charge(c.expansion.Charge(f.measured)).Err
+	fits := refusal == nil || f.measured.Err != nil
+
+	if fits && !f.isParsed {
+		f.parse(e.Type())
+		f.isParsed = true
+	}
+
+	if inGit {
 		c.parsed.Add(key, f)
 	}
+
+	if !fits {
+		f.File = File{Path: file, Text: f.Text, Name: f.Name, Err: fmt.Errorf("%s: %w", file, refusal)}
+		f.guessName()
+	}
+
 	c.include(f.clone())
 
 	return nil
@@ -269,7 +304,13 @@ func (f *File) parse(mode fs.FileMode) {
 
 	if f.Err == nil || f.NeedsCluster() && f.Template.Name != "" {
 		f.Name = f.Template.Name
-	} else if m := nameLine.FindSubmatch(f.Text); m != nil {
+	} else {
+		f.guessName()
+	}
+}
+
+func (f *File) guessName() {
+	if m := nameLine.FindSubmatch(f.Text); m != nil {
 		f.Name = string(m[1])
 	}
 }

@@ -1,7 +1,6 @@
 package definition
 
 import (
-	"bytes"
 	"cmp"
 	_ "embed"
 	"errors"
@@ -11,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	yaml "go.yaml.in/yaml/v3"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"example.com/fairlead/internal/pkg/fileutil"
@@ -93,11 +91,11 @@ type catalogDocument struct {
 }
 
 func parse(data []byte) (entries []CatalogEntry, err error) {
-	if err := fileutil.ConfigYAML.Check(data); err != nil {
+	decoder, err := fileutil.ConfigYAML.Read(data).Decoder()
+	if err != nil {
 		return nil, err
 	}
 
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	decoder.KnownFields(true)
 	for {
 		var doc catalogDocument

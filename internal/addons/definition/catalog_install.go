@@ -130,12 +130,14 @@ func (e *CatalogEntry) values(in CatalogInstall) (*yaml.Node, error) {
 }
 
 func parseValues(text string) (*yaml.Node, error) {
-	if err := fileutil.ConfigYAML.Check([]byte(text)); err != nil {
+	decoder, err := fileutil.ConfigYAML.Read([]byte(text)).Decoder()
+	if err != nil {
 		return nil, err
 	}
 
 	values := &yaml.Node{Kind: yaml.MappingNode}
-	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
+
+	for {
 		var doc yaml.Node
 		switch err := decoder.Decode(&doc); {
 		case errors.Is(err, io.EOF):

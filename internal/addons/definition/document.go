@@ -10,7 +10,6 @@ import (
 
 	yaml2 "go.yaml.in/yaml/v2"
 	yaml3 "go.yaml.in/yaml/v3"
-	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/pkg/fileutil"
 )
@@ -53,16 +52,14 @@ func parseDocument(data []byte, f format) (*document, error) {
 		return nil, fmt.Errorf("the file is larger than %d MiB", maxBytes>>20)
 	}
 
-	if err := fileutil.ConfigYAML.Check(data); err != nil {
-		return nil, err
-	}
+	text := fileutil.ConfigYAML.Read(data)
 
-	node, err := onlyNode(data, f)
+	node, err := onlyNode(text, f)
 	if err != nil {
 		return nil, err
 	}
 	doc := &document{node: node}
-	if doc.json, err = yaml.YAMLToJSON(data); err != nil {
+	if doc.json, err = text.JSON(); err != nil {
 		return nil, err
 	}
 	doc.value, err = decode(doc.json)
@@ -70,8 +67,12 @@ func parseDocument(data []byte, f format) (*document, error) {
 }
 
 // onlyNode returns the root node of the file's single YAML document.
-func onlyNode(data []byte, f format) (*yaml3.Node, error) {
-	decoder := yaml3.NewDecoder(bytes.NewReader(data))
+func onlyNode(text fileutil.CheckedYAML, f format) (*yaml3.Node, error) {
+	decoder, err := text.Decoder()
+	if err != nil {
+		return nil, err
+	}
+
 	var first, next yaml3.Node
 	switch err := decoder.Decode(&first); {
 	case errors.Is(err, io.EOF):

@@ -12,8 +12,9 @@ import (
 	"sync"
 	"unicode"
 
-	yaml2 "go.yaml.in/yaml/v2"
 	yaml3 "go.yaml.in/yaml/v3"
+
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // problems collects the validation errors of a file.
@@ -95,7 +96,9 @@ func (p *problems) checkKeys(node *yaml3.Node) {
 // `true` all become "true".
 func jsonKey(key *yaml3.Node) string {
 	var value any
-	if key.Kind != yaml3.ScalarNode || key.Style != 0 || isWord(key.Value) || isDecimal(key.Value) || yaml2.Unmarshal([]byte(key.Value), &value) != nil || value == nil {
+
+	isLiteral := key.Kind != yaml3.ScalarNode || key.Style != 0 || isWord(key.Value) || isDecimal(key.Value)
+	if isLiteral || fileutil.ConfigYAML.Read([]byte(key.Value)).UnmarshalV2(&value) != nil || value == nil {
 		return key.Value
 	}
 	return fmt.Sprint(value)

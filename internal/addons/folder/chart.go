@@ -18,9 +18,9 @@ import (
 
 	"helm.sh/helm/v3/pkg/chartutil"
 	"helm.sh/helm/v3/pkg/ignore"
-	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // maxChartDepth bounds nested folders and local dependencies, which may form a cycle.
@@ -96,7 +96,7 @@ func (c ChartFiles) Missing() ([]Dependency, error) {
 		if path.Ext(name) == ".lock" {
 			into = &locked
 		}
-		if err := yaml.Unmarshal(c[name], into); err != nil {
+		if err := fileutil.LargeYAML.Unmarshal(c[name], into); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 	}

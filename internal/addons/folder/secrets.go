@@ -55,7 +55,8 @@ func (t *tree) secretsOf(value any, dir string) [][]byte {
 			all = append(all, t.secretsOf(item, dir)...)
 		}
 	case string:
-		if secretKind.MatchString(value) {
+		// Aliases can repeat a long string thousands of times, and the expression is slow.
+		if strings.Contains(value, "Secret") && secretKind.MatchString(value) {
 			all = append(all, t.secretsIn(path.Join(dir, "patch.yaml"), []byte(value))...)
 		}
 	}

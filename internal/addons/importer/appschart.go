@@ -45,11 +45,12 @@ func appsFromValues(d *addon) (apps []object) {
 // appsValues returns d's merged values and reports whether d uses the argocd-apps chart. If argocd-apps is a
 // dependency of d's chart, `key` is the top-level key under which its values are nested.
 func appsValues(d *addon) (values map[string]any, key string, uses bool) {
+	budget := fileutil.LargeYAML.Budget()
 	read := func(name string, into any) {
 		if d.checkout != nil {
 			// Errors are ignored here. Rendering the add-on reports a missing or malformed file.
 			text, _ := fs.ReadFile(d.checkout.files, name)
-			_ = fileutil.LargeYAML.Unmarshal(text, into)
+			_ = budget.Read(text).Unmarshal(into)
 		}
 	}
 	files := d.Spec.ValuesFiles
@@ -68,6 +69,11 @@ func appsValues(d *addon) (values map[string]any, key string, uses bool) {
 		}
 		files = append([]string{dir.join("values.yaml").path}, files...)
 	}
+
+	if !uses {
+		return nil, "", false
+	}
+
 	for _, name := range files {
 		var more map[string]any
 		read(name, &more)

@@ -93,7 +93,7 @@ func (c *sourceConverter) helm(r repository) {
 	}
 	if h.ValuesObject == nil {
 		var err error
-		if d.values, err = c.app.parseValues("helm.values", []byte(h.Values)); err != nil {
+		if d.values, err = c.parseValues("helm.values", []byte(h.Values)); err != nil {
 			c.app.refuse("helm.values: %v", err)
 		}
 	}
@@ -121,7 +121,7 @@ func (c *sourceConverter) valueFiles(chart repository) {
 			d.Spec.ValuesFiles = append(d.Spec.ValuesFiles, file)
 			continue
 		}
-		values, err := c.app.readValues(location{r.top.in, file})
+		values, err := c.readValues(location{r.top.in, file})
 		if err != nil && (!errors.Is(err, fs.ErrNotExist) || !d.Spec.IgnoreMissingValuesFiles) {
 			c.app.refuse("values file %s: %v", name, err)
 		}
@@ -151,7 +151,7 @@ func (c *sourceConverter) locate(chart repository, name string) (repository, str
 	return chart, chart.at(name).path
 }
 
-func (a *app) readValues(file location) (map[string]any, error) {
+func (c *sourceConverter) readValues(file location) (map[string]any, error) {
 	if file.in == nil {
 		return nil, errors.New("it is in another repository than the chart; pass --checkout with a checkout of it")
 	}
@@ -159,12 +159,16 @@ func (a *app) readValues(file location) (map[string]any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.parseValues(file.path, text)
+	return c.parseValues(file.path, text)
 }
 
-func (a *app) parseValues(name string, text []byte) (map[string]any, error) {
+func (c *sourceConverter) parseValues(name string, text []byte) (map[string]any, error) {
+	if err := c.expansion.Read(text).Err; err != nil {
+		return nil, err
+	}
+
 	if _, ignored := render.ValuesDocuments(text, false); ignored {
-		a.note("only the first YAML document of %s is copied, as Helm 3 reads no others", name)
+		c.app.note("only the first YAML document of %s is copied, as Helm 3 reads no others", name)
 	}
 	return render.Values(text)
 }

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"example.com/fairlead/internal/addons/importer/appset"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // maxDepth bounds the nesting of apps that deploy other apps. An app is a unit that Argo CD, Flux or Helm deploys.
@@ -30,6 +31,8 @@ type importer struct {
 	// clusters are Argo CD's clusters. It is nil if they are unknown.
 	clusters  []appset.Cluster
 	checkouts []*checkout
+	// expansion bounds what aliases add to all the values that the import retains.
+	expansion *fileutil.YAMLBudget
 
 	// These fields are set only for an import from files. They hold the scanned files, the paths that the -f
 	// arguments name, and the values of --root-values by Chart.yaml.
@@ -127,7 +130,7 @@ func (im *importer) convert(ctx context.Context, a *app) {
 	case kindApplicationSet:
 		a.skipped = "it only generates other apps"
 		if im.live == nil {
-			im.generate(a)
+			im.generate(ctx, a)
 		}
 	}
 	im.inspectAll(ctx, a)
@@ -155,8 +158,8 @@ func (im *importer) inspectAll(ctx context.Context, a *app) {
 	}
 }
 
-func (im *importer) generate(set *app) {
-	generated, err := appset.Expand(set.object.Unstructured, appset.Inputs{
+func (im *importer) generate(ctx context.Context, set *app) {
+	generated, err := appset.Expand(ctx, set.object.Unstructured, appset.Inputs{
 		Clusters: func() []appset.Cluster {
 			if im.clusters == nil {
 				set.gap("Argo CD's clusters are unknown; pass --%s with the output of: kubectl -n %s get secret -l %s=cluster -o yaml",

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 var remoteResource = regexp.MustCompile(`^(?:git::)?(?:[a-z+]+://(?:[^/@]*@)?([^/:]+)|[\w.-]+@([\w.-]+):|(github\.com)[/:])`)
@@ -161,8 +163,13 @@ func (f *localFiles) Lstat(name string) (fs.FileInfo, error) { return fs.Lstat(f
 func (f *localFiles) ReadLink(name string) (string, error)   { return fs.ReadLink(f.files, name) }
 
 func (f *localFiles) withoutRemotes(dir location, text []byte) (_ []byte, changed bool) {
+	// This decodes as kustomize does, but within the limit. The build reports a file that is refused here.
+	asJSON, err := fileutil.LargeYAML.Read(text).JSON()
+	decoder := json.NewDecoder(bytes.NewReader(asJSON))
+	decoder.DisallowUnknownFields()
+
 	var k types.Kustomization
-	if k.Unmarshal(text) != nil {
+	if err != nil || decoder.Decode(&k) != nil {
 		return nil, false
 	}
 	k.FixKustomization()
@@ -184,6 +191,6 @@ func (f *localFiles) withoutRemotes(dir location, text []byte) (_ []byte, change
 	})
 	// The removals may have left the kustomization empty, which kustomize rejects. Add a placeholder field.
 	k.MetaData = &types.ObjectMeta{Name: "local"}
-	text, err := yaml.Marshal(k)
+	text, err = yaml.Marshal(k)
 	return text, changed && err == nil
 }

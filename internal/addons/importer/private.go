@@ -41,11 +41,11 @@ func classifierFor(record *release.Release) (c classifier, err error) {
 		text += "\n---\n" + hook.Manifest
 	}
 
-	if err := fileutil.LargeYAML.Check([]byte(text)); errors.Is(err, fileutil.ErrYAMLLimit) {
-		return c, fmt.Errorf("the manifest of revision %d: %w", record.Version, err)
+	objects, err := manifest.ParseHelmWithin(fileutil.LargeYAML.Budget(), record.Name, text)
+	if errors.Is(err, fileutil.ErrYAMLLimit) {
+		return c, fmt.Errorf("the manifest of revision %d of %w", record.Version, err)
 	}
 
-	objects, err := manifest.ParseHelm(record.Name, text)
 	if err != nil {
 		return c, fmt.Errorf("the manifest of revision %d cannot be parsed", record.Version) // omit the cause, which may quote a Secret
 	}

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	yaml2 "go.yaml.in/yaml/v2"
 	"helm.sh/helm/v3/pkg/chart"
 	"helm.sh/helm/v3/pkg/helmpath"
 	"helm.sh/helm/v3/pkg/release"
@@ -158,9 +157,7 @@ type indexEntry struct{ Version, Description string }
 func loadIndexes() map[string]index {
 	read := func(name string, into any) {
 		text, _ := os.ReadFile(name) // #nosec G304 G703 -- the user's Helm configuration
-		if fileutil.DumpYAML.Check(text) == nil {
-			_ = yaml2.Unmarshal(text, into)
-		}
+		_ = fileutil.DumpYAML.Read(text).UnmarshalV2(into)
 	}
 	var config struct{ Repositories []struct{ Name, URL string } }
 	read(cmp.Or(os.Getenv("HELM_REPOSITORY_CONFIG"), helmpath.ConfigPath("repositories.yaml")), &config)

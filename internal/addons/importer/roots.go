@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/render"
 )
 
@@ -27,6 +28,11 @@ func (im *importer) readRootValues() error {
 		if err != nil {
 			return err
 		}
+
+		if err := im.expansion.Read(text).Err; err != nil {
+			return fmt.Errorf("%s: %w", file, err)
+		}
+
 		values, err := render.Values(text)
 		if err != nil {
 			return fmt.Errorf("%s: %w", file, err)
@@ -131,6 +137,7 @@ func (e *entry) otherObjects(deployed map[location]int) string {
 	objects := e.holder.contents
 	if e.file.in != nil && !isKustomization(e.file.path) && path.Base(e.file.path) != chartFile {
 		objects = nil
+		budget := expansionBudget()
 		files, _ := fs.ReadDir(e.file.in.files, e.file.dir().path) // the scan has read this folder
 		for _, f := range files {
 			file := e.file.dir().join(f.Name())
@@ -139,7 +146,7 @@ func (e *entry) otherObjects(deployed map[location]int) string {
 			}
 			text, _ := readScanned(file) // the scan reports unreadable files
 
-			parsed, _ := parseManifests(file.path, text)
+			parsed, _ := manifest.ParseHelmWithin(budget, file.path, string(text))
 			for _, o := range parsed {
 				objects = append(objects, object{Unstructured: o.Unstructured})
 			}

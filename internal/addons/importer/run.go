@@ -20,7 +20,7 @@ func (o *Options) Run(ctx context.Context, stdin io.Reader, stdout io.Writer) er
 		return err
 	}
 
-	im := &importer{Options: o, outputCopy: workingCopy(out), catalog: newCatalog()}
+	im := &importer{Options: o, outputCopy: workingCopy(out), catalog: newCatalog(), expansion: expansionBudget()}
 	if top, err := filepath.EvalSymlinks(im.outputCopy); err == nil && im.outputCopy != "" {
 		im.outputCopy = top
 	}

@@ -13,10 +13,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	kyaml "k8s.io/apimachinery/pkg/util/yaml"
-	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/addons/importer/appset"
-	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/pkg/fileutil"
 )
 
@@ -38,18 +36,15 @@ func savedObjects(text []byte) ([]object, error) {
 	return objects, nil
 }
 
-// parseManifests reads the objects in a file that is within fileutil.LargeYAML.
-func parseManifests(name string, text []byte) ([]manifest.Object, error) {
-	if err := fileutil.LargeYAML.Check(text); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-
-	return manifest.ParseHelm(name, string(text))
+// expansionBudget returns a budget for what aliases add to texts that are retained together. A checkout may have any size.
+func expansionBudget() *fileutil.YAMLBudget {
+	return fileutil.LargeYAML.BudgetBeyond(fileutil.AnyLength)
 }
 
-// parseLists reads objects and lists of objects. Unlike parseManifests, it accepts a whole cluster's, and it rejects a
+// parseLists reads objects and lists of objects. Unlike the scan of files, it accepts a whole cluster's, and it rejects a
 // duplicate key: two lists in one document would otherwise lose the first.
 func parseLists(text []byte) (all []object, _ error) {
+	budget := fileutil.DumpYAML.Budget()
 	documents := kyaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(text)))
 	for n := 1; ; n++ {
 		document, err := documents.Read()
@@ -57,13 +52,15 @@ func parseLists(text []byte) (all []object, _ error) {
 			return all, nil
 		}
 
-		err = cmp.Or(err, fileutil.DumpYAML.Check(document))
+		checked := budget.Read(document)
+
+		err = cmp.Or(err, checked.Err)
 		if errors.Is(err, fileutil.ErrYAMLLimit) {
 			return nil, fmt.Errorf("document %d: %w", n, err)
 		}
 
 		if err == nil {
-			document, err = yaml.YAMLToJSONStrict(document)
+			document, err = checked.StrictJSON()
 		}
 		if string(document) == "null" {
 			continue

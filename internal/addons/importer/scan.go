@@ -14,6 +14,7 @@ import (
 
 	"sigs.k8s.io/kustomize/api/konfig"
 
+	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/pkg/fileutil"
 )
 
@@ -45,6 +46,8 @@ type scan struct {
 	// holds the errors of the files that cannot be parsed.
 	appFiles, appFolders map[location]bool
 	unreadable           map[location]error
+	// expansion bounds what aliases add to objects.
+	expansion *fileutil.YAMLBudget
 }
 
 // readFiles reads the paths of -f and --checkout. If one is the output of kubectl get, it sets im.live, and the
@@ -54,6 +57,7 @@ func (im *importer) readFiles(stdin io.Reader) error {
 	im.scan = scan{
 		byFile: map[location][]object{}, includes: map[location][]location{},
 		appFiles: map[location]bool{}, appFolders: map[location]bool{}, unreadable: map[location]error{},
+		expansion: expansionBudget(),
 	}
 	for _, name := range im.Files {
 		if err := im.readArgument(name, stdin); err != nil {
@@ -223,7 +227,7 @@ func definesApp(text []byte) bool {
 }
 
 func (s *scan) parse(file location, text []byte) error {
-	objects, err := parseManifests(file.path, text)
+	objects, err := manifest.ParseHelmWithin(s.expansion, file.path, string(text))
 	for _, o := range objects {
 		s.byFile[file] = append(s.byFile[file], object{Unstructured: o.Unstructured, file: file})
 	}

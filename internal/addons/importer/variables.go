@@ -82,9 +82,8 @@ func (v *variables) apply(o object) object {
 		return o
 	}
 
-	err = cmp.Or(err, fileutil.LargeYAML.Check([]byte(substituted)))
 	if err == nil {
-		text, err = yaml.YAMLToJSON([]byte(substituted))
+		text, err = fileutil.LargeYAML.Read([]byte(substituted)).JSON()
 	}
 	var fields map[string]any
 	if err != nil || kjson.Unmarshal(text, &fields) != nil {

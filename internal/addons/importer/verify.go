@@ -71,7 +71,7 @@ func (o *Options) Verify(ctx context.Context, w io.Writer) error {
 		return errors.New("--verify reads the running cluster; omit -f")
 	}
 
-	im := &importer{Options: o}
+	im := &importer{Options: o, expansion: expansionBudget()}
 	if err := im.connect(); err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 const valuesKey = "values.yaml"
@@ -71,7 +72,7 @@ func (d *addon) marshal() ([]byte, error) {
 		return nil, err
 	}
 	var ordered yaml2.MapSlice
-	if err := yaml2.Unmarshal(text, &ordered); err != nil {
+	if err := fileutil.LargeYAML.Read(text).UnmarshalV2(&ordered); err != nil {
 		return nil, err
 	}
 	return yaml2.Marshal(ordered)

@@ -3,8 +3,9 @@ package manifest
 import (
 	"fmt"
 
-	yaml2 "go.yaml.in/yaml/v2"
 	"go.yaml.in/yaml/v3"
+
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // duplicateKey returns an error for the first duplicate key in doc. It uses yaml/v3, which preserves line
@@ -44,7 +45,7 @@ func duplicateIn(node *yaml.Node, firstLine int) error {
 // `yes`, `on` and `true` all become "true".
 func normalizeKey(key *yaml.Node) string {
 	var value any
-	if key.Style != 0 || yaml2.Unmarshal([]byte(key.Value), &value) != nil {
+	if key.Style != 0 || fileutil.ConfigYAML.Read([]byte(key.Value)).UnmarshalV2(&value) != nil {
 		return key.Value
 	}
 	if name, err := keyText(value); err == nil {

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	yaml3 "go.yaml.in/yaml/v3"
-	"sigs.k8s.io/yaml"
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/checkout"
@@ -108,7 +107,7 @@ func (t *target) setConsent(text []byte, cluster string, value bool) ([]byte, er
 	}
 
 	var want map[string]any
-	if err := yaml.Unmarshal(text, &want); err != nil {
+	if err := fileutil.ConfigYAML.Unmarshal(text, &want); err != nil {
 		return nil, err
 	}
 
@@ -164,7 +163,7 @@ func hasSharedConsent(text []byte) bool {
 // withOverride returns candidate texts that add an item to the end of the field overrides, in each style of YAML.
 func withOverride(text []byte, item string) (candidates [][]byte) {
 	var doc yaml3.Node
-	if yaml3.Unmarshal(text, &doc) != nil {
+	if fileutil.ConfigYAML.Read(text).UnmarshalV3(&doc) != nil {
 		return nil
 	}
 

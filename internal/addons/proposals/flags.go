@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	yaml3 "go.yaml.in/yaml/v3"
-	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/addons/request"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 func setFlags(text []byte, flags request.Flags) (next edit, err error) {
@@ -43,7 +43,7 @@ func setFlags(text []byte, flags request.Flags) (next edit, err error) {
 // parses to the intended document.
 func setFlag(text []byte, key string, value bool) ([]byte, error) {
 	var want map[string]any
-	if err := yaml.Unmarshal(text, &want); err != nil {
+	if err := fileutil.ConfigYAML.Unmarshal(text, &want); err != nil {
 		return nil, err
 	}
 	if current, _ := want[key].(bool); current == value {
@@ -65,7 +65,7 @@ func setFlag(text []byte, key string, value bool) ([]byte, error) {
 func firstThatParsesTo(want map[string]any, key string, candidates [][]byte) ([]byte, error) {
 	for _, candidate := range candidates {
 		var got map[string]any
-		if yaml.Unmarshal(candidate, &got) == nil && reflect.DeepEqual(got, want) {
+		if fileutil.ConfigYAML.Unmarshal(candidate, &got) == nil && reflect.DeepEqual(got, want) {
 			return candidate, nil
 		}
 	}
@@ -88,7 +88,7 @@ func replacements(text []byte, key, value string) (candidates [][]byte) {
 // of the file, on the line before the last key, or after the first "{" (for YAML in flow style).
 func insertions(text []byte, key, value string) [][]byte {
 	var doc yaml3.Node
-	if yaml3.Unmarshal(text, &doc) != nil {
+	if fileutil.ConfigYAML.Read(text).UnmarshalV3(&doc) != nil {
 		return nil
 	}
 

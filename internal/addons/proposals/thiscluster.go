@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/addons/request"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 const fieldClusters = "clusters"
@@ -40,7 +41,7 @@ func (t *target) limitedToThisCluster(written string) (string, error) {
 
 	// Either there is nothing to add, or the validation reports the mistake.
 	var want map[string]any
-	if before.NeedsCluster() || before.Template == nil || yaml.Unmarshal(text, &want) != nil || len(want) == 0 {
+	if before.NeedsCluster() || before.Template == nil || fileutil.ConfigYAML.Unmarshal(text, &want) != nil || len(want) == 0 {
 		return written, nil
 	}
 

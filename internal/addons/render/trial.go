@@ -6,9 +6,9 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"strings"
 
 	"k8s.io/utils/lru"
-	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/pkg/fetch"
@@ -25,7 +25,8 @@ const (
 )
 
 type (
-	trialJob = isolate.Job[[]byte, isolate.None, isolate.None, isolate.None]
+	// A trialJob returns the index of the text that it refuses, if it knows which.
+	trialJob = isolate.Job[[][]byte, *int, isolate.None, isolate.None]
 	noAsk    = isolate.Ask[isolate.None, isolate.None]
 )
 
@@ -36,14 +37,33 @@ var (
 	passed = lru.New(maxPassed)
 )
 
-// TryYAML returns an error if parsing text exceeds a limit. It leaves syntax errors to the caller.
+// NamedText is a text with its name for messages.
+type NamedText struct {
+	Name string
+	Text []byte
+}
+
+// TryYAML is TryTogether for one text.
 func TryYAML(ctx context.Context, name string, text []byte) error {
-	mayHaveAliases := bytes.ContainsRune(text, '&') && bytes.ContainsRune(text, '*')
-	if len(text) <= maxHarmless && !mayHaveAliases {
+	return TryTogether(ctx, NamedText{name, text})
+}
+
+// TryTogether returns an error if parsing the texts exceeds a limit, which they share. It leaves syntax errors to the
+// caller. Call it with all the values of a render, before any is parsed.
+func TryTogether(ctx context.Context, texts ...NamedText) error {
+	size := 0
+	mayHaveAliases := false
+
+	for _, t := range texts {
+		size += len(t.Text)
+		mayHaveAliases = mayHaveAliases || bytes.ContainsRune(t.Text, '&') && bytes.ContainsRune(t.Text, '*')
+	}
+
+	if size <= maxHarmless && !mayHaveAliases {
 		return nil
 	}
 
-	return try(ctx, yamlJob, name, text)
+	return try(ctx, yamlJob, texts...)
 }
 
 // TryDependencies is YAML for the files in which a chart lists its dependencies.
@@ -57,17 +77,34 @@ func TryDependencies(ctx context.Context, files map[string][]byte) (err error) {
 
 // TryChart returns an error if loading a packaged chart exceeds a limit. It leaves other errors to the caller.
 func TryChart(ctx context.Context, name string, archive []byte) error {
-	return try(ctx, loadChartJob, name, archive)
+	return try(ctx, loadChartJob, NamedText{name, archive})
 }
 
-func try(ctx context.Context, j trialJob, name string, data []byte) error {
-	key := fmt.Sprint(j.Name, sha256.Sum256(data))
-	if _, ok := passed.Get(key); ok {
+func try(ctx context.Context, j trialJob, texts ...NamedText) error {
+	var (
+		names    []string
+		contents [][]byte
+	)
+
+	key := j.Name
+
+	for _, t := range texts {
+		if len(t.Text) > 0 {
+			names = append(names, t.Name)
+			contents = append(contents, t.Text)
+			key += fmt.Sprintf(" %x", sha256.Sum256(t.Text))
+		}
+	}
+
+	if _, ok := passed.Get(key); ok || contents == nil {
 		return nil
 	}
 
-	if _, err := j.Call(ctx, data, nil); err != nil {
-		return fmt.Errorf("%s: %w", name, err)
+	switch refused, err := j.Call(ctx, contents, nil); {
+	case refused != nil:
+		return fmt.Errorf("%s: %w", names[*refused], err)
+	case err != nil:
+		return fmt.Errorf("%s: %w", strings.Join(names, ", "), err)
 	}
 
 	passed.Add(key, nil)
@@ -75,21 +112,37 @@ func try(ctx context.Context, j trialJob, name string, data []byte) error {
 	return nil
 }
 
-func parseYAML(_ context.Context, text []byte, _ noAsk) (isolate.None, error) {
-	if err := fileutil.LargeYAML.Check(text); errors.Is(err, fileutil.ErrYAMLLimit) {
-		return isolate.None{}, fetch.Permanent("%w", err)
+func parseYAML(_ context.Context, texts [][]byte, _ noAsk) (*int, error) {
+	if i, err := fileutil.LargeYAML.CheckAll(texts); err != nil {
+		return &i, fetch.Permanent("%w", err)
 	}
 
-	// The check stops at a syntax error, and a text within its limit may still exceed the child's memory.
-	documents, _ := ValuesDocuments(text, true)
-	for _, document := range documents {
-		_, _ = yaml.YAMLToJSON(document)
+	// That check stops at a syntax error, whereas Helm 4 splits a text by its lines, and goes on to the next document.
+	var checked []fileutil.CheckedYAML
+
+	budget := fileutil.LargeYAML.Budget()
+
+	for i, text := range texts {
+		documents, _ := ValuesDocuments(text, true)
+		for _, document := range documents {
+			c := budget.Read(document)
+			if errors.Is(c.Err, fileutil.ErrYAMLLimit) {
+				return &i, fetch.Permanent("%w", c.Err)
+			}
+
+			checked = append(checked, c)
+		}
 	}
 
-	return isolate.None{}, nil
+	// A text within the limit may still exceed the child's memory.
+	for _, c := range checked {
+		_, _ = c.JSON()
+	}
+
+	return nil, nil
 }
 
-func loadChart(_ context.Context, archive []byte, _ noAsk) (isolate.None, error) {
-	_, _ = ArchiveVersion(archive)
-	return isolate.None{}, nil
+func loadChart(_ context.Context, archives [][]byte, _ noAsk) (*int, error) {
+	_, _ = ArchiveVersion(archives[0])
+	return nil, nil
 }

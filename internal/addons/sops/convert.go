@@ -21,7 +21,7 @@ func ForKey(key string, ciphertext, plain []byte) (_ []byte, ok bool) {
 		return plain, true
 	}
 	var document yaml.Node
-	if from != "YAML" || to != "JSON" || fileutil.RequireSingleDocument(plain) != nil || yaml.Unmarshal(plain, &document) != nil || len(document.Content) == 0 {
+	if from != "YAML" || to != "JSON" || fileutil.LargeYAML.Read(plain).UnmarshalV3(&document) != nil || fileutil.RequireSingleDocument(plain) != nil || len(document.Content) == 0 {
 		return plain, false
 	}
 	var out bytes.Buffer

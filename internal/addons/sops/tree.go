@@ -25,7 +25,8 @@ var retypedComment = regexp.MustCompile(`(?m)^#ENC\[AES256_GCM,[^\]]*,type:(str|
 
 // tree decrypts a YAML, JSON or binary file.
 func (d *decoder) tree(name string, data []byte) ([]byte, error) {
-	if err := fileutil.ConfigYAML.Check(data); err != nil {
+	stream, err := fileutil.ConfigYAML.Read(data).Decoder()
+	if err != nil {
 		return nil, err
 	}
 
@@ -36,7 +37,7 @@ func (d *decoder) tree(name string, data []byte) ([]byte, error) {
 
 	var documents []*yaml.Node
 
-	for stream := yaml.NewDecoder(bytes.NewReader(data)); ; {
+	for {
 		document := &yaml.Node{}
 		if err := stream.Decode(document); errors.Is(err, io.EOF) {
 			break
@@ -52,7 +53,7 @@ func (d *decoder) tree(name string, data []byte) ([]byte, error) {
 		documents = append(documents, document)
 	}
 
-	documents, err := d.documents(documents)
+	documents, err = d.documents(documents)
 	if err != nil {
 		return nil, err
 	}

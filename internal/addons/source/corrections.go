@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // Fairlead 0.3.0 altered some values, and a database may have been set up with the altered password. So each
@@ -205,7 +206,7 @@ func (p *pipelineOutput) under(ctx context.Context, in *inputs, rules ruleSet) (
 // withoutQuotes returns values as the YAML encoder writes them, which quotes only what YAML requires.
 func withoutQuotes(values string) string {
 	var fields map[string]any
-	if yaml2.Unmarshal([]byte(values), &fields) != nil || len(fields) == 0 {
+	if fileutil.LargeYAML.Read([]byte(values)).UnmarshalV2(&fields) != nil || len(fields) == 0 {
 		return values
 	}
 	text, _ := yaml2.Marshal(fields) // cannot fail: the fields were decoded from YAML

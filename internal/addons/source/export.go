@@ -14,6 +14,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/storage"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // sourceHeader precedes each template's output in the manifest of a Helm release.
@@ -87,9 +88,12 @@ func convertStrings[To, From ~string](in []From) []To {
 // HelmObjects parses the manifest of a Helm release, and gives its objects their namespaces.
 func HelmObjects(record *release.Release, scope manifest.Scope) (manifest.Set, error) {
 	var set manifest.Set
+
+	budget := fileutil.LargeYAML.BudgetBeyond(fileutil.AnyLength)
+
 	for part := range strings.SplitSeq("\n"+record.Manifest, "\n"+sourceHeader) {
 		template, _, _ := strings.Cut(part, "\n")
-		objects, err := manifest.ParseHelm(template, strings.TrimPrefix(part, template))
+		objects, err := manifest.ParseHelmWithin(budget, template, strings.TrimPrefix(part, template))
 		if err != nil { // the error is dropped because it may quote a secret
 			return manifest.Set{}, fmt.Errorf("revision %d of Helm release %s has an invalid manifest", record.Version, record.Name)
 		}

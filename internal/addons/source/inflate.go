@@ -150,11 +150,17 @@ func (inf *inflater) request(ctx context.Context, values [][]byte, options types
 	if options.KubeVersion != "" {
 		req.KubeVersion = "v" + strings.TrimPrefix(options.KubeVersion, "v")
 	}
-	for i, text := range values {
-		if err := render.TryYAML(ctx, fmt.Sprint("values file ", i+1), text); err != nil {
-			return req, err
-		}
 
+	var named []render.NamedText
+	for i, text := range values {
+		named = append(named, render.NamedText{Name: fmt.Sprint("values file ", i+1), Text: text})
+	}
+
+	if err := render.TryTogether(ctx, named...); err != nil {
+		return req, err
+	}
+
+	for i, text := range values {
 		file, err := render.HelmValues(text)
 		if err != nil { // the error is dropped because it may quote a secret
 			return req, fmt.Errorf("values file %d is not a valid YAML map", i+1)

@@ -147,6 +147,9 @@ func (in *inputs) read(ctx context.Context, spec *addons.AddonSpec, get dataRead
 			err = mostSevere(err, fmt.Errorf("spec.valuesFrom[%d]: %w", i, next))
 		}
 	}
+
+	err = mostSevere(err, in.admitValues(ctx))
+
 	if spec.Substitute != nil {
 		in.variables = map[string]variable{}
 		for i, from := range spec.Substitute.From {
@@ -185,17 +188,30 @@ func (in *inputs) readValues(ctx context.Context, index int, from addons.ValuesS
 		return err
 	}
 	t.from, t.text, t.missing = fmt.Sprintf("%s, key %s", what, t.ref.Key), content, err
+	in.texts = append(in.texts, t)
 
-	if err := render.TryYAML(ctx, t.from, content); errors.Is(err, fetch.ErrPermanent) {
-		return refusedError{err}
-	} else if err != nil {
-		return err
-	}
-
-	if in.texts = append(in.texts, t); t.kind == kindSecret {
-		in.secrets = append(in.secrets, t.secrets()...)
-	}
 	return nil
+}
+
+// admitValues registers the secrets in in.texts. That parses them, so it discards texts that exceed the limits.
+func (in *inputs) admitValues(ctx context.Context) error {
+	err := tryValues(ctx, in.texts)
+	if err != nil {
+		in.texts = slices.DeleteFunc(in.texts, func(t valuesText) bool { return t.targetPath == "" })
+		err = fmt.Errorf("spec.valuesFrom: %w", err)
+	}
+
+	for _, t := range in.texts {
+		if t.kind == kindSecret {
+			in.secrets = append(in.secrets, t.secrets()...)
+		}
+	}
+
+	if errors.Is(err, fetch.ErrPermanent) {
+		return refusedError{err}
+	}
+
+	return err
 }
 
 func (in *inputs) readVariables(ctx context.Context, from addons.VariablesSource, get dataReader) error {

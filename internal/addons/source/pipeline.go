@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/pkg/fetch"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // pipeline runs the stages that Sources.Render and Offline.Render share: fetch, decrypt, build, substitute and
@@ -177,7 +178,7 @@ func withVersionMetadata(chart Package, metadata string) (Package, error) {
 	files := folder.ChartFiles(unpacked.Files())
 	var fields map[string]any
 	version, err := render.ArchiveVersion(chart.Archive)
-	if err = errors.Join(err, yaml.Unmarshal(files["Chart.yaml"], &fields)); err != nil {
+	if err = errors.Join(err, fileutil.LargeYAML.Unmarshal(files["Chart.yaml"], &fields)); err != nil {
 		return chart, err
 	}
 	core, _, _ := strings.Cut(version, "+")

@@ -12,6 +12,7 @@ import (
 	yaml3 "go.yaml.in/yaml/v3"
 
 	"example.com/fairlead/internal/addons/render"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // This file substitutes variables in YAML text. Flux pastes a value into the text, where YAML may read it as
@@ -129,10 +130,16 @@ func splitReferences(text string) (parts []string) {
 	return append(parts, text[start:])
 }
 
-// parseNodes returns the documents of a YAML text, or nil if it is invalid.
+// parseNodes returns the documents of a YAML text, or nil if it is invalid or past the limit.
 func parseNodes(text string) []*yaml3.Node {
+	decoder, err := fileutil.LargeYAML.Read([]byte(text)).Decoder()
+	if err != nil {
+		return nil
+	}
+
 	documents := []*yaml3.Node{}
-	for decoder := yaml3.NewDecoder(strings.NewReader(text)); ; {
+
+	for {
 		document := &yaml3.Node{}
 		err := decoder.Decode(document)
 		if errors.Is(err, io.EOF) {

@@ -14,6 +14,7 @@ import (
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/storage"
 	"example.com/fairlead/internal/pkg/fetch"
+	"example.com/fairlead/internal/pkg/fileutil"
 )
 
 // Tests returns the hooks that `helm test` would run for the applied render, in order. A chart's stored render
@@ -105,7 +106,7 @@ func (p *pipelineOutput) unmatchedByHooks(ctx context.Context, warnings []string
 		return warnings
 	}
 
-	hooks, parseErr := manifest.ParseHelm("hooks", string(hookText))
+	hooks, parseErr := manifest.ParseHelmWithin(fileutil.LargeYAML.Budget(), "hooks", string(hookText))
 	placed := manifest.Place(manifest.Set{Objects: hooks}, manifest.Placement{Namespace: p.spec.Namespace, Scope: builtInScope})
 
 	_, uses, err := p.patch(ctx, placed.Set)

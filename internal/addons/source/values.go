@@ -41,13 +41,14 @@ func (p *pipeline) mergeValues(ctx context.Context) error {
 		return err
 	}
 
-	for _, t := range append([]valuesText{{from: "spec.values", text: []byte(spec.Values)}}, files...) {
-		if err := render.TryYAML(ctx, t.from, t.text); err != nil {
-			return err
-		}
+	references := p.withOwnTexts(p.in.texts)
+	inline := []valuesText{{from: "spec.values", text: []byte(spec.Values)}}
+
+	if err := tryValues(ctx, slices.Concat(inline, files, references)); err != nil {
+		return err
 	}
 
-	referenced, err := p.valuesFrom(ctx)
+	referenced, err := p.valuesFrom(references)
 	if err != nil {
 		return err
 	}
@@ -59,6 +60,19 @@ func (p *pipeline) mergeValues(ctx context.Context) error {
 		return fetch.Permanent("%w", err)
 	}
 	return nil
+}
+
+// tryValues returns an error if the texts together exceed the limits of YAML. A text with a targetPath is not YAML.
+func tryValues(ctx context.Context, texts []valuesText) error {
+	var named []render.NamedText
+
+	for _, t := range texts {
+		if t.targetPath == "" {
+			named = append(named, render.NamedText{Name: t.from, Text: t.text})
+		}
+	}
+
+	return render.TryTogether(ctx, named...)
 }
 
 func (p *pipeline) valuesFiles(ctx context.Context) (texts []valuesText, _ error) {
@@ -126,21 +140,31 @@ func chartFile(archive []byte, name string) ([]byte, error) {
 	return data, nil
 }
 
-// valuesFrom resolves the entries of spec.valuesFrom. A Secret or ConfigMap in the add-on's folder takes
-// precedence over the cluster's copy, which is not updated until the sync.
-func (p *pipeline) valuesFrom(ctx context.Context) (texts []valuesText, _ error) {
-	for _, t := range p.in.texts {
+// withOwnTexts returns the entries of spec.valuesFrom with the texts that a render uses. A Secret or ConfigMap in the
+// add-on's folder takes precedence over the cluster's copy, which is not updated until the sync.
+func (p *pipeline) withOwnTexts(references []valuesText) (texts []valuesText) {
+	for _, t := range references {
 		if o, own := p.ownObject(t); own {
 			var found bool
+
 			t.text, found = dataOf(o)[t.ref.Key]
-			if t.missing = nil; !found {
+			t.missing = nil
+
+			if !found {
 				t.missing = &missingError{fmt.Sprintf("%s in the folder has no key %s", o.ID(), t.ref.Key), createOrSkip}
 			}
+		}
 
-			if err := render.TryYAML(ctx, t.from, t.text); err != nil {
-				return nil, err
-			}
+		texts = append(texts, t)
+	}
 
+	return texts
+}
+
+// valuesFrom registers the secrets in the result of withOwnTexts, and returns the entries that exist.
+func (p *pipeline) valuesFrom(references []valuesText) (texts []valuesText, _ error) {
+	for _, t := range references {
+		if o, own := p.ownObject(t); own {
 			if isSecret(o) {
 				p.addSecrets(t.secrets()...)
 			}

@@ -3,15 +3,17 @@
 package appset
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"text/template"
 
 	jsonpatch "github.com/evanphx/json-patch/v5"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"sigs.k8s.io/yaml"
 
+	"example.com/fairlead/internal/addons/isolate"
 	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/pkg/fileutil"
 )
@@ -50,33 +52,39 @@ type spec struct {
 }
 
 type expansion struct {
-	Inputs
 	spec
+
+	ask isolate.Ask[question, answer]
+	// parsed holds the Go templates by their text and options, because parsing one takes far longer than running it.
+	parsed map[[2]string]*template.Template
 
 	// values counts toward maxValues, and text toward maxText.
 	values, text int
 }
 
-// Expand returns the Applications that the ApplicationSet generates.
-func Expand(set *unstructured.Unstructured, in Inputs) ([]*unstructured.Unstructured, error) {
-	e := expansion{Inputs: in}
-	if err := convert(set.Object["spec"], &e.spec); err != nil {
+// expand runs in the child process.
+func expand(_ context.Context, set request, ask isolate.Ask[question, answer]) ([]map[string]any, error) {
+	e := expansion{ask: ask, parsed: map[[2]string]*template.Template{}}
+	if err := convert(set.Spec, &e.spec); err != nil {
 		return nil, fmt.Errorf("spec: %w", err)
 	}
-	var apps []*unstructured.Unstructured
+
+	var apps []map[string]any
+
 	for i, generator := range e.Generators {
 		all, err := e.generate(generator)
 		if err != nil {
 			return nil, fmt.Errorf("generator %d: %w", i+1, err)
 		}
-		template := render.Merge(e.Template, generatorTemplate(generator))
+
+		fields := render.Merge(e.Template, generatorTemplate(generator))
 		for _, p := range all {
-			app, err := e.application(template, p)
+			app, err := e.application(fields, p)
 			if err != nil {
 				return nil, err
 			}
-			app.SetNamespace(set.GetNamespace())
-			apps = append(apps, app)
+			app.SetNamespace(set.Namespace)
+			apps = append(apps, app.Object)
 		}
 	}
 	return apps, nil
@@ -96,8 +104,8 @@ func (e *expansion) count(n int) error {
 // template.
 func generatorTemplate(generator map[string]any) map[string]any {
 	for kind := range generator {
-		if template, found, _ := unstructured.NestedMap(generator, kind, "template"); found {
-			return withoutEmpty(template)
+		if fields, found, _ := unstructured.NestedMap(generator, kind, "template"); found {
+			return withoutEmpty(fields)
 		}
 	}
 	return nil
@@ -114,8 +122,8 @@ func withoutEmpty(m map[string]any) map[string]any {
 	return m
 }
 
-func (e *expansion) application(template map[string]any, p params) (*unstructured.Unstructured, error) {
-	object, err := e.renderMap(template, p)
+func (e *expansion) application(fields map[string]any, p params) (*unstructured.Unstructured, error) {
+	object, err := e.renderMap(fields, p)
 	if err != nil {
 		return nil, fmt.Errorf("template: %w", err)
 	}
@@ -141,11 +149,7 @@ func (e *expansion) patch(object map[string]any, p params) (map[string]any, erro
 		return nil, err
 	}
 
-	if err := fileutil.ConfigYAML.Check([]byte(text)); err != nil {
-		return nil, err
-	}
-
-	patch, err := yaml.YAMLToJSON([]byte(text))
+	patch, err := fileutil.ConfigYAML.Read([]byte(text)).JSON()
 	if err != nil || string(patch) == "null" {
 		return object, err
 	}

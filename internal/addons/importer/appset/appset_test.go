@@ -54,7 +54,7 @@ func TestGenerators(t *testing.T) {
 		if err := yaml.Unmarshal(fmt.Appendf(nil, "spec: {generators: [%s], template: {metadata: {name: %q}}, %s}", c.generator, c.name, c.more), &set.Object); err != nil {
 			t.Fatal(err)
 		}
-		apps, err := appset.Expand(&set, inputs)
+		apps, err := appset.Expand(t.Context(), &set, inputs)
 		var names []string
 		for _, app := range apps {
 			names = append(names, app.GetName())

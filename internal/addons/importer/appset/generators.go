@@ -134,8 +134,12 @@ func (e *expansion) list(g *listGenerator) ([]params, error) {
 
 func (e *expansion) clusters(g *clusterGenerator) ([]params, error) {
 	selects := len(g.Selector.MatchLabels)+len(g.Selector.MatchExpressions) > 0
-	known := slices.Clone(e.Clusters())
+	a, err := e.ask(question{Clusters: true})
+	known := slices.Clone(a.Clusters)
+
 	switch {
+	case err != nil:
+		return nil, err
 	case g.FlatList:
 		return nil, errors.New("clusters.flatList is not supported")
 	case selects && known == nil:

@@ -23,31 +23,43 @@ type pattern struct {
 	Exclude bool   `json:"exclude"`
 }
 
-func (e *expansion) git(g *gitGenerator) ([]params, error) {
-	files, err := e.Repository(g.RepoURL)
+func (e *expansion) git(g *gitGenerator) (all []params, _ error) {
+	a, err := e.ask(question{Git: g})
 	if err != nil {
 		return nil, err
 	}
-	all, err := e.walk(g, files)
+
+	for _, name := range a.Paths {
+		if len(g.Directories) > 0 {
+			all = append(all, e.pathParams(g, name, ""))
+			continue
+		}
+
+		found, err := e.fileParams(g, name)
+		if err != nil {
+			return nil, err
+		}
+
+		all = append(all, found...)
+	}
+
 	for i := 0; i < len(all) && err == nil; i++ {
 		all[i], err = e.withValues(all[i], g.Values)
 	}
 	return all, err
 }
 
-func (e *expansion) walk(g *gitGenerator, files fs.FS) (all []params, err error) {
+// paths returns the directories that g selects, or its files if it has no patterns for directories.
+func (g *gitGenerator) paths(files fs.FS) (all []string, err error) {
 	err = fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
 			return err
 		case entry.IsDir() && entry.Name() == ".git":
 			return fs.SkipDir
-		case entry.IsDir() && !hidden(name) && selected(g.Directories, name, matchDirectory):
-			all = append(all, e.pathParams(g, name, ""))
-		case !entry.IsDir() && len(g.Directories) == 0 && selected(g.Files, name, matchFile):
-			found, err := e.fileParams(g, files, name)
-			all = append(all, found...)
-			return err
+		case entry.IsDir() && !hidden(name) && selected(g.Directories, name, matchDirectory),
+			!entry.IsDir() && len(g.Directories) == 0 && selected(g.Files, name, matchFile):
+			all = append(all, name)
 		}
 		return nil
 	})
@@ -81,15 +93,15 @@ func matchFile(pattern, name string) bool {
 }
 
 // fileParams reads a file that holds one parameter set or a list of them.
-func (e *expansion) fileParams(g *gitGenerator, files fs.FS, name string) ([]params, error) {
-	text, err := fs.ReadFile(files, name)
+func (e *expansion) fileParams(g *gitGenerator, name string) ([]params, error) {
+	file, err := e.ask(question{Git: g, File: name})
 	if err != nil {
 		return nil, err
 	}
-	one, err := fromYAML[params](string(text))
+	one, err := fromYAML[params](string(file.Text))
 	contents := []params{one}
 	if err != nil {
-		if contents, err = fromYAML[[]params](string(text)); err != nil {
+		if contents, err = fromYAML[[]params](string(file.Text)); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 	}

@@ -74,23 +74,37 @@ func (e *expansion) renderText(text string, p params) (string, error) {
 		return filled, e.countText(len(text))
 	}
 
+	t, err := e.parse(text)
+	if err != nil {
+		return "", err
+	}
+
+	out := &output{expansion: e}
+	err = t.Execute(out, p)
+
+	return out.written.String(), err
+}
+
+func (e *expansion) parse(text string) (*template.Template, error) {
+	key := [2]string{text, strings.Join(e.GoTemplateOptions, ",")}
+	if t := e.parsed[key]; t != nil {
+		return t, nil
+	}
+
 	t := template.New("").Funcs(functions())
 	for _, option := range e.GoTemplateOptions {
 		switch option {
 		case "missingkey=default", "missingkey=invalid", "missingkey=zero", "missingkey=error":
 			t.Option(option)
 		default:
-			return "", fmt.Errorf("unknown goTemplateOptions entry %q", option)
+			return nil, fmt.Errorf("unknown goTemplateOptions entry %q", option)
 		}
 	}
-	if _, err := t.Parse(text); err != nil {
-		return "", err
-	}
 
-	out := &output{expansion: e}
-	err := t.Execute(out, p)
+	t, err := t.Parse(text)
+	e.parsed[key] = t
 
-	return out.written.String(), err
+	return t, err
 }
 
 // countText adds n bytes of output, and returns an error once there are too many.

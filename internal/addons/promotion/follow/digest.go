@@ -3,6 +3,7 @@
 package follow
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -13,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -96,7 +98,10 @@ func Inputs(ctx context.Context, spec *addons.AddonSpec, resolved string, files 
 }
 
 func newDigester(ctx context.Context, files fs.FS) *digester {
-	return &digester{ctx: ctx, files: files, Source: Source{Inputs: promotion.Inputs{}}, visited: map[string]bool{}, layers: map[string][]string{}}
+	return &digester{
+		ctx: ctx, files: files, Source: Source{Inputs: promotion.Inputs{}},
+		visited: map[string]bool{}, layers: map[string][]string{}, budget: fileutil.LargeYAML.Budget(),
+	}
 }
 
 type digester struct {
@@ -107,6 +112,8 @@ type digester struct {
 	visited map[string]bool
 	// layers has what each values document has set a value to, in order.
 	layers map[string][]string
+	// budget is shared by all texts, because Inputs and layers grow with each.
+	budget *fileutil.YAMLBudget
 	// exact is for a comparison within one process. No digest is then narrowed, and a chart's own values are one of its files.
 	exact bool
 }
@@ -123,9 +130,22 @@ func (d *digester) sourceFiles(spec *addons.AddonSpec) {
 
 	d.source(spec)
 
-	for _, name := range spec.ValuesFiles {
+	read := func(name string) []byte {
 		data, _ := folder.ReadFile(d.ctx, d.files, name) // a missing file has no values
-		d.values(data)
+		return data
+	}
+
+	// A render refuses values files that exceed the limit together, so none of them is worth decoding.
+	trial := fileutil.LargeYAML.Budget()
+	exceeds := func(name string) bool { return errors.Is(trial.Read(read(name)).Err, fileutil.ErrYAMLLimit) }
+	tooLarge := len(spec.ValuesFiles) > 1 && slices.ContainsFunc(spec.ValuesFiles, exceeds)
+
+	for _, name := range spec.ValuesFiles {
+		if tooLarge {
+			d.add("values", string(read(name)))
+		} else {
+			d.values(read(name))
+		}
 	}
 }
 
@@ -146,13 +166,13 @@ func (d *digester) definition(spec *addons.AddonSpec, resolved string) {
 	data, _ := json.Marshal(rest) // the spec was decoded from JSON
 	// The API server adds this default.
 	data = bytes.ReplaceAll(data, []byte(`,"key":"values.yaml"`), nil)
-	for _, document := range parse(data) {
+	for _, document := range d.parse(data) {
 		d.tree("spec", document)
 	}
 }
 
 func (d *digester) values(data []byte) {
-	for _, document := range parse(data) {
+	for _, document := range d.parse(data) {
 		d.tree("values", document)
 	}
 }
@@ -231,7 +251,7 @@ func (d *digester) file(name string) []any {
 	}
 	documents := []any{string(data)}
 	if len(data) <= maxSplitBytes {
-		documents = parse(data)
+		documents = d.parse(data)
 	}
 	for _, document := range documents {
 		object, isObject := document.(map[string]any)
@@ -293,25 +313,37 @@ func looksLikeCredential(name, value string) bool {
 	return guessable && (credentialName.MatchString(name) || credentialValue.MatchString(value))
 }
 
-// parse returns the YAML documents in data. YAML that is invalid or past the limit is one document, a string.
-func parse(data []byte) (documents []any) {
-	if fileutil.LargeYAML.Check(data) != nil {
-		return []any{string(data)}
+// parse returns the YAML documents in data. YAML that is invalid or past the budget is one document, a string.
+func (d *digester) parse(data []byte) (documents []any) {
+	var checked []fileutil.CheckedYAML
+
+	// The reader also splits where a YAML parser would not, so its results are measured instead of the whole text.
+	for reader := yaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(data))); ; {
+		text, err := reader.Read()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+
+		c := d.budget.Read(bytes.Clone(text))
+		if err != nil || c.Err != nil {
+			return []any{string(data)}
+		}
+
+		checked = append(checked, c)
 	}
 
-	decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(data))
-	for {
+	for _, c := range checked {
 		var document any
-		err := decoder.Decode(&document)
-		switch {
-		case errors.Is(err, io.EOF):
-			return documents
-		case err != nil:
+		if c.Unmarshal(&document) != nil {
 			return []any{string(data)}
-		case document != nil:
+		}
+
+		if document != nil {
 			documents = append(documents, document)
 		}
 	}
+
+	return documents
 }
 
 // leaves calls visit with the name of each scalar in a document. The elements of a list are not named by position
@@ -322,8 +354,10 @@ func leaves(name string, node any, visit func(name string, value any)) {
 		if len(node) == 0 {
 			visit(name, node)
 		}
-		for key, child := range node {
-			leaves(name+"."+key, child, visit)
+
+		// The order decides which files of a kustomization fit into the budget.
+		for _, key := range slices.Sorted(maps.Keys(node)) {
+			leaves(name+"."+key, node[key], visit)
 		}
 	case []any:
 		var order []any

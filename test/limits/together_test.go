@@ -1,0 +1,130 @@
+package limits_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/spf13/pflag"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/checkout"
+	"example.com/fairlead/internal/addons/definition"
+	"example.com/fairlead/internal/addons/isolate"
+	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/addons/source"
+)
+
+// This file has the readers that get many copies of a text which is within the limit alone.
+
+const (
+	copies   = 16
+	together = "together with the YAML that was read before it"
+)
+
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == isolate.ChildName {
+		_ = isolate.Serve(os.Stdin, os.Stdout) // the parent reports an early exit
+		return
+	}
+
+	m.Run()
+}
+
+// expandingTo returns 100 kB of YAML that expands to the given number of megabytes.
+func expandingTo(megabytes int) string {
+	return "{s: &s " + strings.Repeat("x", 100_000) + ", r: [" + strings.Repeat("*s,", 10*megabytes) + "]}"
+}
+
+// copiesOf returns a repository with a chart in the folder m, and the names of its copies of a text.
+func copiesOf(text []byte) (files fstest.MapFS, names []string) {
+	files = fstest.MapFS{"m/Chart.yaml": {Data: []byte("{apiVersion: v2, name: m, version: 1.0.0}")}}
+
+	for i := range copies {
+		names = append(names, fmt.Sprintf("v%d.yaml", i))
+		files[names[i]] = &fstest.MapFile{Data: text}
+	}
+
+	return files, names
+}
+
+func renderWith(t *testing.T, files fstest.MapFS, fields string) error {
+	d, err := definition.Parse("x.yaml", []byte("name: x\nnamespace: x\n"+fields))
+	must(t, err)
+
+	_, err = new(source.Offline).Render(t.Context(), &addons.Addon{Name: d.Name, Spec: d.Spec}, files)
+
+	return err
+}
+
+func renderValuesFiles(t *testing.T, text []byte) error {
+	files, names := copiesOf(text)
+	return renderWith(t, files, "git: {path: m}\nvaluesFiles: ["+strings.Join(names, ",")+"]")
+}
+
+// renderOwnSecret has one copy in a values file, and one in a Secret of the add-on's folder.
+func renderOwnSecret(t *testing.T, text []byte) error {
+	files, _ := copiesOf(text)
+	files["own/a.yaml"] = &fstest.MapFile{Data: fmt.Appendf(nil, "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {values.yaml: '%s'}}", text)}
+
+	return renderWith(t, files, "git: {path: m, manifests: own}\nvaluesFiles: [v0.yaml]\nvaluesFrom: [{secretRef: {name: a, namespace: x}}]")
+}
+
+func renderHelmCharts(t *testing.T, text []byte) error {
+	files, names := copiesOf(text)
+	files["kustomization.yaml"] = &fstest.MapFile{Data: []byte("helmGlobals: {chartHome: .}\nhelmCharts: [{name: m, additionalValuesFiles: [" + strings.Join(names, ",") + "]}]")}
+
+	return renderWith(t, files, "git: {path: .}")
+}
+
+// digestValuesFiles returns an error if no field of the files became an input.
+func digestValuesFiles(t *testing.T, text []byte) error {
+	files, names := copiesOf(text)
+	spec := &addons.AddonSpec{Source: addons.AddonSource{Git: &addons.GitSource{Path: "m"}}, ValuesFiles: names}
+
+	digests, err := follow.Inputs(t.Context(), spec, "", files)
+	must(t, err)
+
+	for _, name := range digests.Inputs {
+		if name == "values.s" {
+			return nil
+		}
+	}
+
+	return errors.New("past the limit, each file is one input")
+}
+
+// readDefinitions returns the error of the last copy. An ordinary definition after it must still be valid.
+func readDefinitions(t *testing.T, text []byte) error {
+	files := fstest.MapFS{"z.yaml": {Data: []byte(head)}}
+	for i := range copies {
+		files[fmt.Sprintf("v%d.yaml", i)] = &fstest.MapFile{Data: text}
+	}
+
+	c, err := checkout.Read(files, checkout.Layout{Folder: "."})
+	must(t, err)
+	must(t, c.Files[len(c.Files)-1].Err)
+
+	return c.Files[len(c.Files)-2].Err
+}
+
+func importCopies(t *testing.T, text []byte) error {
+	files, _ := copiesOf(text)
+	dir := t.TempDir()
+	must(t, os.CopyFS(dir, files))
+
+	return importPath(t, dir)
+}
+
+// importIsolated imports a file as the command does, with limited children.
+func importIsolated(t *testing.T, text []byte) error {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	isolate.AddFlags(flags)
+	must(t, flags.Set("render-memory-mib", "100"))
+	must(t, isolate.Enable(flags))
+
+	return importFile(t, text)
+}
