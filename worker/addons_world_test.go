@@ -19,7 +19,9 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
+	toolscache "k8s.io/client-go/tools/cache"
 	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon"
@@ -72,6 +74,7 @@ func newAddonWorld(t *testing.T, edits ...func(*temporalclient.Options)) *addonW
 	directory := &preview.Directory{Live: w.live, Cache: w.live, Store: store, Sources: w.source}
 	previewer := &preview.Previewer{Sources: w.source, Cluster: target, Store: store, Directory: directory, Now: time.Now}
 	informers := localtest.Cache(t, config)
+	w.signalRefreshes(informers)
 	w.options = worker.AddonOptions{
 		Activities: addon.Activities{
 			Client: w.live, Previewer: previewer, Store: store, System: w.system, Workflows: w.signaller, Log: localtest.Quiet(), Now: time.Now,
@@ -80,6 +83,24 @@ func newAddonWorld(t *testing.T, edits ...func(*temporalclient.Options)) *addonW
 		Sweep: &addon.Sweep{Client: w.live, Previewer: previewer, Workflows: w.signaller, EnsureKey: store.EnsureKey, Parallel: 2, Log: localtest.Quiet()},
 	}
 	return w
+}
+
+// signalRefreshes wakes an add-on at each refresh, as the starter does. A sync request waits for that reconcile.
+func (w *addonWorld) signalRefreshes(informers cache.Informers) {
+	ctx := w.t.Context()
+
+	informer, err := informers.GetInformer(ctx, &addons.Addon{})
+	w.must(err)
+
+	_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{UpdateFunc: func(before, after any) {
+		old, o := before.(*addons.Addon), after.(*addons.Addon)
+		refreshed := old.Annotations[addons.AnnotationRefresh] != o.Annotations[addons.AnnotationRefresh]
+
+		if refreshed && o.Labels["test"] == w.system {
+			_ = w.signaller.AddonChanged(ctx, addonRef(o)) // the test may have ended
+		}
+	}})
+	w.must(err)
 }
 
 // labels returns the labels that mark the Addons of this test.
