@@ -52,6 +52,7 @@ func (x *exchange) await(ctx context.Context) (*response, error) {
 				hung.result = traffic.Failed
 			}
 			x.suspectHung()
+
 			return nil, x.timeout(errIdle.Message)
 		case x.mustHedge(waited):
 			x.hedgedEarly = x.hedgedEarly || x.isEarlyHedge(waited)

@@ -66,6 +66,7 @@ func (x *exchange) openTunnel(ctx context.Context) (*response, error) {
 		return nil, cmp.Or(err, context.Canceled)
 	}
 	x.endTurn(ctx, r)
+
 	if x.facts.Avoid == "" {
 		x.moveIfDetoured(ctx, &r.attempt, x.body != nil)
 	}

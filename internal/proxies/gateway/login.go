@@ -51,7 +51,7 @@ type login struct {
 func SelectorOption(name, value string) (string, error) {
 	switch {
 	case name == "" || strings.ContainsAny(name, ",:=! "):
-		return "", errors.New("the name cannot be empty, or contain a space or any of , : = !")
+		return "", errors.New("the name cannot be empty, or contain a space, comma, colon, equals sign or exclamation mark")
 	case value == "" || strings.HasSuffix(value, " ") || strings.ContainsFunc(name+value, unicode.IsControl):
 		return "", errors.New("the value cannot be empty, end with a space, or contain a control character")
 	case name == "session", name == "intercept" && value == "true":

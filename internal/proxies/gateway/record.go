@@ -51,6 +51,7 @@ func (x *exchange) recordRequest(r *response) {
 	if x.facts.Opaque {
 		event = "tunnel"
 	}
+
 	if x.facts.Opaque && r.result == traffic.Failed {
 		r.result = traffic.TunnelFailed
 	}

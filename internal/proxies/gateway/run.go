@@ -193,11 +193,13 @@ func (x *exchange) finish(ctx context.Context, r *response) {
 	if r == nil || r.finished {
 		return
 	}
+
 	r.finished = true
 	if r.dialed != nil {
 		r.cancelDial()
 		<-r.dialed //nolint:errcheck // the dial was just canceled
 	}
+
 	if r.conn != nil && r.poolable && r.body.Complete() && !r.head.Close && x.uploaded() {
 		x.pool.Put(r.conn)
 		r.conn = nil

@@ -130,6 +130,7 @@ func (x *exchange) write(ctx context.Context, r *response) {
 			x.finish(ctx, other)
 		}
 	}
+
 	if x.facts.Opaque && x.body == nil {
 		x.end(r, retry.Served)
 		return
@@ -295,6 +296,7 @@ func (x *exchange) receive(r *response, timeout time.Duration) (arrived bool, er
 		} else if err != nil {
 			return false, fmt.Errorf("no response: %w", err)
 		}
+
 		if x.facts.Opaque {
 			return true, nil
 		}

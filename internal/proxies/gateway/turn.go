@@ -62,7 +62,7 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 		}
 
 		switch {
-		case err != nil && (r.Hurry || r.Impatient || f.facts.Control || !t.explains(err)):
+		case err != nil && !f.mayTryAnotherTurn(r, t, err):
 			return attempt{}, err
 		case err != nil: // the turn's proxy is full, or has just become unusable
 			r.Saturated = time.Since(started)
@@ -84,9 +84,12 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 	}
 }
 
-// explains reports whether the broker's error may concern only the proxy of the turn.
-func (t grantedTurn) explains(err error) bool {
-	return t.proxy != "" && (t.banned || errors.Is(err, slots.ErrNoOther))
+// mayTryAnotherTurn reports whether the broker's error may concern only the proxy of the turn t, and the request can wait for
+// another.
+func (f *failover) mayTryAnotherTurn(r slots.Request, t grantedTurn, err error) bool {
+	canWait := !r.Hurry && !r.Impatient && !f.facts.Control
+
+	return canWait && t.proxy != "" && (t.banned || errors.Is(err, slots.ErrNoOther))
 }
 
 // pauseRound spaces and bounds the rounds of acquire, because the pacer and the broker can keep disagreeing about a proxy.

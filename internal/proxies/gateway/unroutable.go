@@ -41,6 +41,7 @@ func (f *failover) skipUnroutable(r *response, err error) bool {
 	if !ok {
 		return false
 	}
+
 	version := missingVersion(r.attempt, refused.Head)
 	if version == "" {
 		return false

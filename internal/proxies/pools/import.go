@@ -221,6 +221,7 @@ func (i *Import) writePool(ctx context.Context, c client.Client) (Stored, error)
 	var marked bool
 
 	pool := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: i.Namespace, Name: i.Name}}
+
 	result, err := controllerutil.CreateOrPatch(ctx, c, pool, func() (err error) {
 		if pool.ResourceVersion == "" {
 			pool.Spec.List = &crawl.PoolListSource{SecretRef: &crawl.PoolListSecretRef{Name: i.Name + "-list", Key: keyList}}

@@ -78,6 +78,7 @@ func (b *Broker) FailingProxy(r Request) string {
 	if bound == nil {
 		return ""
 	}
+
 	if avoided, _ := b.fleet.avoided.Get(avoidKey{bound.proxy, r.Host}); avoided.timeouts < sessionTimeouts {
 		return ""
 	}
