@@ -99,7 +99,7 @@ func TestASharedLoginIsStoredBesideTheList(t *testing.T) {
 
 	put := importing(t, server.Pools{})
 	put(link+`,"login":"c4nary"}`, "user:password")
-	put(link+`,"login":"bob-{session}:c4nary"}`, "rotating pool")
+	put(link+`,"login":"bob-{session}:c4nary","rotating":false}`, "rotating pool")
 	put(link+`,"login":"bob:c4nary:1"}`, `"created":true`)
 
 	secret := put(`{"list":"192.0.2.1:80"}`, `"hasLogin":true`)
