@@ -78,11 +78,12 @@ func (o *restoreOptions) restoreFilesOnly(cmd *cobra.Command, backup string) err
 		return err
 	}
 
+	arguments := text.ShellWord(backup)
 	if o.newInstances {
-		backup += " --" + flagNewInstances
+		arguments += " --" + flagNewInstances
 	}
 
-	printLine(cmd, "The files are in place. Start the server, and restore the rest with: fairlead restore %s", text.ShellWord(backup))
+	printLine(cmd, "The files are in place. Start the server, and restore the rest with: fairlead restore %s", arguments)
 
 	return nil
 }
