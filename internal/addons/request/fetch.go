@@ -29,7 +29,7 @@ type Fetched struct {
 
 	// unreachable is true if the GitSync's last read of git has failed.
 	unreachable bool
-	// unanswered is true if the add-on has not read its source in time, and no status shows that it cannot.
+	// unanswered is true if the GitSync or the add-on has not answered in time, and git is not known to be unreachable.
 	unanswered bool
 }
 
@@ -85,6 +85,7 @@ func (f *Fetched) syncGit(ctx context.Context, c ApprovalClient, w Waiter) error
 
 	if !inTime {
 		f.Problem = fmt.Sprintf("GitSync %s has not read git within %s", g.Name, FetchTimeout/2)
+		f.unanswered = !f.unreachable
 	}
 
 	return nil
@@ -123,15 +124,13 @@ func (f *Fetched) reconcile(ctx context.Context, c ApprovalClient, w Waiter, uid
 		return waitsBehindSync || w.AddonAnswers(ctx, a, request.ResourceVersion)
 	})
 
-	// The plan is then an earlier one.
-	sourceUnreachable := a.Status.Phase == addons.PhaseError && f.Plan() != ""
-	f.unanswered = !inTime && !sourceUnreachable
+	f.unanswered = f.unanswered || !inTime
 
 	switch {
 	case f.Problem != "":
 	case !inTime:
 		f.Problem = fmt.Sprintf("the add-on has not read its source within %s", FetchTimeout/2)
-	case sourceUnreachable:
+	case a.Status.Phase == addons.PhaseError && f.Plan() != "": // the source is unreachable, and the plan is an earlier one
 		f.Problem = a.Status.Message
 	}
 

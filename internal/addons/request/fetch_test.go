@@ -114,14 +114,21 @@ func TestFetchThatTimesOutOffersThePlanOnlyIfGitHasFailed(t *testing.T) {
 	for name, test := range map[string]struct {
 		reason, plan string
 		addonReads   bool
+		failed       bool
 	}{
-		"nothing answers":         {reason: "Synced"},
-		"only the add-on answers": {reason: "Synced", addonReads: true, plan: planA},
-		"git is known to be down": {reason: addons.GitSyncFetchFailed, plan: planA},
+		"nothing answers":            {reason: "Synced"},
+		"only the add-on answers":    {reason: "Synced", addonReads: true},
+		"an earlier sync has failed": {reason: "Synced", failed: true},
+		"git is known to be down":    {reason: addons.GitSyncFetchFailed, plan: planA},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			a := &addons.Addon{Name: "web", Labels: map[string]string{addons.LabelGitSync: "main"}}
 			a.Status = addons.AddonStatus{Phase: addons.PhaseOutOfSync, Plan: &addons.Plan{Hash: planA}}
+
+			if test.failed {
+				a.Status.Phase = addons.PhaseError
+			}
+
 			g := &addons.GitSync{Name: "main"}
 			g.Status.Conditions = []metav1.Condition{{Type: addons.ConditionReady, Reason: test.reason}}
 			c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(a, g).WithStatusSubresource(a, g).Build()
