@@ -197,14 +197,18 @@ func (in *inputs) readValues(ctx context.Context, index int, from addons.ValuesS
 func (in *inputs) admitValues(ctx context.Context) error {
 	err := tryValues(ctx, in.texts)
 	if err != nil {
-		in.texts = slices.DeleteFunc(in.texts, func(t valuesText) bool { return t.targetPath == "" })
 		err = fmt.Errorf("spec.valuesFrom: %w", err)
 	}
 
+	// A Secret that fits by itself must stay masked in the messages about the release that runs.
 	for _, t := range in.texts {
-		if t.kind == kindSecret {
+		if t.kind == kindSecret && (err == nil || tryValues(ctx, []valuesText{t}) == nil) {
 			in.secrets = append(in.secrets, t.secrets()...)
 		}
+	}
+
+	if err != nil {
+		in.texts = slices.DeleteFunc(in.texts, func(t valuesText) bool { return t.targetPath == "" })
 	}
 
 	if errors.Is(err, fetch.ErrPermanent) {

@@ -135,6 +135,19 @@ func TestOnlySecretValuesAreMasked(t *testing.T) {
 	}
 }
 
+func TestASecretStaysMaskedBesideValuesPastTheLimit(t *testing.T) {
+	w := newFixture(t)
+	w.secret("small", key, "password: "+canary)
+	w.configMap("large", key, "a: &a "+strings.Repeat("x", 100_000)+"\nb: ["+strings.Repeat("*a, ", 1000)+"]")
+
+	found, err := w.Secrets(t.Context(), w.withValues("", fromSecret("small"), fromConfigMap("large")))
+	w.must(err)
+
+	if got := strings.Split(joined(found), "\n"); !slices.Contains(got, canary) {
+		t.Errorf("the secrets are %q, want the password among them", got)
+	}
+}
+
 func TestSecretsSkipsMissingObjects(t *testing.T) {
 	w := newFixture(t)
 	w.secret("bad", key, "password: "+canary+"\n- no map")
