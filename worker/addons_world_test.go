@@ -93,7 +93,8 @@ func (w *addonWorld) signalRefreshes(informers cache.Informers) {
 	w.must(err)
 
 	_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{UpdateFunc: func(before, after any) {
-		old, o := before.(*addons.Addon), after.(*addons.Addon)
+		old := before.(*addons.Addon)
+		o := after.(*addons.Addon)
 		refreshed := old.Annotations[addons.AnnotationRefresh] != o.Annotations[addons.AnnotationRefresh]
 
 		if refreshed && o.Labels["test"] == w.system {

@@ -69,7 +69,7 @@ func TestPoolRoutes(t *testing.T) {
 		{"operator", "/crawl/Vendor/list", "{" + list + "}", 400, "invalid pool name"},
 		{"operator", "/crawl/vendor/list", `{}`, 400, "one of list and file"},
 		{"operator", "/crawl/vendor/list", `{"list":"error:429"}`, 422, "error message"},
-		{"operator", "/crawl/vendor/list", `{"list":"a.example:80:u-{session}:c4nary"}`, 422, "rotating"},
+		{"operator", "/crawl/vendor/list", `{"list":"a.example:80:u-{session}:c4nary","rotating":false}`, 422, "rotating"},
 		{"operator", "/crawl/url/list", "{" + list + "}", 422, "choose another name"},
 		{"operator", "/crawl/taken/list", "{" + list + "}", 422, "without the label"},
 		{

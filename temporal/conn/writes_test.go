@@ -42,7 +42,8 @@ func TestWritesFailUntilOneSucceeds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer client.Close()
+
+		defer func() { _ = client.Close() }()
 
 		for _, step := range []struct {
 			name, method string

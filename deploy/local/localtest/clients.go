@@ -48,7 +48,11 @@ func Cache(t testing.TB, config *rest.Config) cache.Cache {
 
 	go func() { stopped <- informers.Start(t.Context()) }()
 
-	t.Cleanup(func() { <-stopped })
+	t.Cleanup(func() {
+		if err := <-stopped; err != nil {
+			t.Errorf("run the cache: %v", err)
+		}
+	})
 
 	if !informers.WaitForCacheSync(t.Context()) {
 		t.Fatal("the cache did not start")

@@ -59,7 +59,9 @@ func parseDocument(data []byte, f format) (*document, error) {
 		return nil, err
 	}
 	doc := &document{node: node}
-	if doc.json, err = text.JSON(); err != nil {
+
+	doc.json, err = text.JSON()
+	if err != nil {
 		return nil, err
 	}
 	doc.value, err = decode(doc.json)

@@ -93,7 +93,9 @@ func (c *sourceConverter) helm(r repository) {
 	}
 	if h.ValuesObject == nil {
 		var err error
-		if d.values, err = c.parseValues("helm.values", []byte(h.Values)); err != nil {
+
+		d.values, err = c.parseValues("helm.values", []byte(h.Values))
+		if err != nil {
 			c.app.refuse("helm.values: %v", err)
 		}
 	}

@@ -75,7 +75,8 @@ func TestRetainingPasswordsOfOneKeyIsNearLinear(t *testing.T) {
 			return after.TotalAlloc - before.TotalAlloc
 		}
 
-		if few, many := allocated(30), allocated(300); many > 14*few {
+		few := allocated(30)
+		if many := allocated(300); many > 14*few {
 			t.Errorf("%s: allocated %d bytes for 30 passwords and %d for 300, want at most 14 times as many", name, few, many)
 		}
 	}

@@ -127,6 +127,7 @@ func TestFetchThatTimesOutOffersThePlanOnlyIfGitHasFailed(t *testing.T) {
 
 			if test.failed {
 				a.Status.Phase = addons.PhaseError
+				a.Status.NextTry = new(metav1.Now())
 			}
 
 			g := &addons.GitSync{Name: "main"}

@@ -53,7 +53,8 @@ func (s *countingSources) RenderUnmarked(ctx context.Context, a *addons.Addon) (
 }
 
 func TestPruneRendersOnlyTheAddonsThatACommitChanges(t *testing.T) {
-	w, r := newFixture(t), newRepo(t)
+	w := newFixture(t)
+	r := newRepo(t)
 	count := testutil.PickSize(6, 200)
 
 	files := map[string]string{}
@@ -97,7 +98,8 @@ func TestPruneRendersOnlyTheAddonsThatACommitChanges(t *testing.T) {
 }
 
 func TestLastRenderIsReusedOnlyIfItsInputsAreUnchanged(t *testing.T) {
-	w, r := newFixture(t), newRepo(t)
+	w := newFixture(t)
+	r := newRepo(t)
 	values := w.configMap("values", "values.yaml", "name: first")
 
 	w.charts.serve(t, "1.0.0", configMapNamed("sub"))
