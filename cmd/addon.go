@@ -150,6 +150,7 @@ func (r *renderOptions) runChart(ctx context.Context, out, errs io.Writer) error
 	if err != nil {
 		return fmt.Errorf("--%s: %w", flagChart, err)
 	}
+
 	req, err := r.request(ctx, errs)
 	if err != nil {
 		return err

@@ -21,6 +21,7 @@ func (c *Client) Addons(ctx context.Context) ([]Addon, error) {
 	if err := c.doInto(ctx, call{method: http.MethodGet, path: "/v1/addons"}, &list); err != nil {
 		return nil, fmt.Errorf("list the add-ons: %w", err)
 	}
+
 	return list.Addons, nil
 }
 
@@ -46,6 +47,7 @@ func (c *Client) PlanText(ctx context.Context, name string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the plan of add-on %s: %w", name, err)
 	}
+
 	return r.body, nil
 }
 
@@ -62,6 +64,7 @@ func (c *Client) Sync(ctx context.Context, name, plan string) (a Approval, err e
 	if err = c.doInto(ctx, call{method: http.MethodPost, path: addonPath(name) + "/sync", body: body, timeout: writeTimeout}, &a); err != nil {
 		err = fmt.Errorf("sync add-on %s: %w", name, err)
 	}
+
 	return a, err
 }
 
@@ -81,5 +84,6 @@ func (c *Client) deleteAddon(ctx context.Context, name, query string) (r Removal
 	if err = c.doInto(ctx, call{method: http.MethodDelete, path: path, timeout: gitTimeout}, &r); err != nil {
 		err = fmt.Errorf("delete add-on %s: %w", name, err)
 	}
+
 	return r, err
 }

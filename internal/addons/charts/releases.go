@@ -62,6 +62,7 @@ func parseSection(index io.ReaderAt, part section, withName bool, limit int64) (
 	if withName {
 		into = &named
 	}
+
 	if err := fileutil.ConfigYAML.Read(text).UnmarshalV3(into); err != nil {
 		return nil, yamlError(err, part.line)
 	}

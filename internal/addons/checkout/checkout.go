@@ -235,6 +235,7 @@ func (c *Checkout) add(file string, e fs.DirEntry) error {
 	id, inGit := info.Sys().(git.ObjectID)
 	key := version{file, e.Type(), id}
 	cached, _ := c.parsed.Get(key)
+
 	f, ok := cached.(cachedFile)
 	if !ok {
 		f.File = File{Path: file, Name: strings.TrimSuffix(e.Name(), path.Ext(file))}

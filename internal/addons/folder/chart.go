@@ -96,6 +96,7 @@ func (c ChartFiles) Missing() ([]Dependency, error) {
 		if path.Ext(name) == ".lock" {
 			into = &locked
 		}
+
 		if err := fileutil.LargeYAML.Unmarshal(c[name], into); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}

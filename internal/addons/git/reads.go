@@ -48,6 +48,7 @@ func readOf(files fs.FS, name string, opened bool) read {
 			r.id, _ = info.Sys().(ObjectID)
 		}
 	}
+
 	return r
 }
 

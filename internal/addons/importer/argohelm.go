@@ -123,6 +123,7 @@ func (c *sourceConverter) valueFiles(chart repository) {
 			d.Spec.ValuesFiles = append(d.Spec.ValuesFiles, file)
 			continue
 		}
+
 		values, err := c.readValues(location{r.top.in, file})
 		if err != nil && (!errors.Is(err, fs.ErrNotExist) || !d.Spec.IgnoreMissingValuesFiles) {
 			c.app.refuse("values file %s: %v", name, err)
@@ -161,6 +162,7 @@ func (c *sourceConverter) readValues(file location) (map[string]any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	return c.parseValues(file.path, text)
 }
 

@@ -100,6 +100,7 @@ func (p Planner) Plan(ctx context.Context, r Request) (*Plan, error) {
 			items, err = s.items(ctx)
 		}
 	}
+
 	if err != nil {
 		return nil, err
 	}
@@ -157,12 +158,15 @@ func count(items []Item) Counts {
 		case Keep:
 			c.Keep++
 		}
+
 		if i.Unverified != "" {
 			c.Unverified++
 		}
+
 		if i.Blocked != "" {
 			c.Blocked++
 		}
 	}
+
 	return c
 }

@@ -69,6 +69,7 @@ func (s *Source) checkDependencies(c *chart.Chart, wanted []*chart.Dependency) e
 		return nil
 	}
 	dir := cmp.Or(s.dir, "DIR") + strings.TrimPrefix(c.ChartFullPath(), c.Root().Name())
+
 	return fmt.Errorf("chart %s: %w: %s: get them with `helm dependency build %s`", c.ChartFullPath(), ErrMissing, strings.Join(names, ", "), text.ShellWord(dir))
 }
 

@@ -85,6 +85,7 @@ func pack(ctx context.Context, fetcher *charts.Fetcher, in *inputs, files folder
 			// from `helm repo add`. Rendering the chart then reports the missing dependency.
 			continue
 		}
+
 		sub, err := in.fetchDependency(ctx, fetcher, &addons.HelmSource{Repo: d.Repository, Chart: d.Name, Version: d.Version})
 		if err != nil {
 			return Package{}, fmt.Errorf("dependency %s: %w", d.Name, adviseVendoring(err))

@@ -93,6 +93,7 @@ func HelmObjects(record *release.Release, scope manifest.Scope) (manifest.Set, e
 
 	for part := range strings.SplitSeq("\n"+record.Manifest, "\n"+sourceHeader) {
 		template, _, _ := strings.Cut(part, "\n")
+
 		objects, err := manifest.ParseHelmWithin(budget, template, strings.TrimPrefix(part, template))
 		if err != nil { // the error is dropped because it may quote a secret
 			return manifest.Set{}, fmt.Errorf("revision %d of Helm release %s has an invalid manifest", record.Version, record.Name)

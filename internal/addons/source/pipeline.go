@@ -166,6 +166,7 @@ func (p *pipeline) packChart(ctx context.Context, dir string) (Package, error) {
 
 		_, _ = p.parseValues(path.Join(dir, "values.yaml"), files["values.yaml"]) // for its warning; the render reports an error
 	}
+
 	return pack(ctx, p.fetcher, p.in, files)
 }
 

@@ -219,6 +219,7 @@ func (c *ComponentChecker) gateways(ctx context.Context) api.Component {
 	if c.GatewayAddress == "" {
 		return api.Component{Name: Gateways, State: api.ComponentNotConfigured, Message: "not installed, or not checked because the API has no --check-gateway"}
 	}
+
 	connection, err := (&net.Dialer{Timeout: checkTimeout}).DialContext(ctx, "tcp", c.GatewayAddress)
 	if err != nil {
 		return Down(Gateways, describe(err))
