@@ -104,6 +104,7 @@ func (m *month) comparePredictions() {
 		}
 
 		pushedAt := m.simulated["staging"].app.Now()
+		base := m.oracle.tip()
 
 		pick(m.random, events)()
 
@@ -115,7 +116,13 @@ func (m *month) comparePredictions() {
 
 		output := checkLastCommit(m.T, m.repo, follows...)
 		m.settle()
-		m.comparePrediction(output, pushedAt, compared)
+
+		// A deselection without the trailer has left the add-on installed, so that cluster did not run the base.
+		isReselected := func(name string) bool { return !base.selects(name) && m.oracle.tip().selects(name) }
+		if !slices.ContainsFunc(m.names, isReselected) {
+			m.comparePrediction(output, pushedAt, compared)
+		}
+
 		m.approveAll()
 
 		// Nor do they fit a cluster that does not run the next base.
@@ -165,9 +172,16 @@ func (m *month) comparePrediction(output string, pushedAt time.Time, compared ma
 		}
 
 		for addon, outcome := range outcomes {
-			var answer string
+			var answer, reason string
 			if line := lines[slot{cluster, addon}]; line != nil {
 				answer = line[3]
+				reason = line[4]
+			}
+
+			// The end of a pin has an assumption of its own.
+			if strings.Contains(reason, "no value was changed only there") && m.hasOwnEditsSinceUpgrade(cluster) {
+				compared["assumption does not fit"]++
+				continue
 			}
 
 			compared[cmp.Or(answer, "not listed")]++
@@ -179,6 +193,27 @@ func (m *month) comparePrediction(output string, pushedAt time.Time, compared ma
 			}
 		}
 	}
+}
+
+// hasOwnEditsSinceUpgrade reports whether, with or after its last new chart, a followed cluster has got a value that its
+// follower lacks.
+func (m *month) hasOwnEditsSinceUpgrade(follower string) bool {
+	now := m.oracle.tip()
+
+	return slices.ContainsFunc(followedBy(follower), func(followed string) bool {
+		before := m.oracle.commits[0]
+
+		for _, commit := range m.oracle.commits {
+			if commit.written(followed, byChart) != now.written(followed, byChart) {
+				before = commit
+			}
+		}
+
+		return slices.ContainsFunc(monthSettings, func(setting string) bool {
+			theirs := now.written(followed, setting)
+			return setting != byChart && theirs != before.written(followed, setting) && theirs != now.written(follower, setting)
+		})
+	})
 }
 
 // outcomeOf returns what has become of a push in a cluster that has settled.

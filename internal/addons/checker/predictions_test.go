@@ -88,7 +88,7 @@ func TestTheCheckPredictsTheVerdict(t *testing.T) {
 		"the guide's pin":        {after: pinned("prod-us"), check: waves, want: stagingGoes + "prod-eu" + soaks + "prod-us" + nothingNew},
 		"the removal of the pin": {
 			before: pinned("prod-us"), after: fmt.Sprintf(upgrade, ""),
-			want: "staging, prod-eu" + nothingNew + "prod-us: goes at once: it has already soaked in staging, if that was an upgrade from this cluster's chart\n",
+			want: "staging, prod-eu" + nothingNew + "prod-us: goes at once: it has already soaked in staging, if that was an upgrade from this cluster's chart, and no value was changed only there since\n",
 		},
 		"a pin of a followed cluster": {
 			after: pinned("prod-eu"), check: waves,

@@ -148,12 +148,12 @@ func (m *Model) predictFollowing(ctx context.Context, a *modeled) Prediction {
 	}
 
 	// The base does not show how a followed cluster got the values that it runs already. A pin retains the chart that the
-	// others had before, so only for a chart is it safe to assume an upgrade.
+	// others had before, so only for a chart is it safe to assume an upgrade. The judge also looks at what came later.
 	switch upgraded := m.predictFrom(ctx, a, a); {
 	case upgraded.Answer == p.Answer:
 		return p
 	case a.before.chart() != a.after.chart():
-		upgraded.Reason += ", if that was an upgrade from this cluster's chart"
+		upgraded.Reason += ", if that was an upgrade from this cluster's chart, and no value was changed only there since"
 		return upgraded
 	default:
 		return Prediction{Answer: CannotTell, Reason: "it depends on how " + m.followedNames() + " got the same values before this change"}
