@@ -164,10 +164,14 @@ func (x *exchange) write(ctx context.Context, r *response) {
 		x.send(ctx, r, false)
 		return
 	}
+
+	if len(x.body) > 0 {
+		x.metrics.of(r.Slot).sent.Add(float64(len(x.body)))
+		r.sent.Add(int64(len(x.body)))
+	}
+
 	// A failed write on a new connection is ignored here. The next read returns either an early response or the
 	// error.
-	x.metrics.of(r.Slot).sent.Add(float64(len(x.body)))
-	r.sent.Add(int64(len(x.body)))
 	x.pending = append(x.pending, r)
 }
 

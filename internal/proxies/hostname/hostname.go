@@ -93,15 +93,19 @@ func asciiName(name string) (string, bool) {
 		name = ascii
 	}
 	name = strings.ToLower(strings.TrimSuffix(name, "."))
-	labels := strings.Split(name, ".")
-	for _, label := range labels {
+
+	for label := range strings.SplitSeq(name, ".") {
 		if label == "" || len(label) > maxLabel || strings.ContainsFunc(label, notInLabels) {
 			return "", false
 		}
 	}
-	// A name whose last label is a number is a malformed IP address.
-	_, err := strconv.ParseUint(labels[len(labels)-1], 10, 64)
-	return name, len(name) <= maxName && err != nil
+
+	// A name whose last label is a number is a malformed IP address. The gateway calls this for each request, and a
+	// failed strconv.ParseUint would allocate.
+	last := name[strings.LastIndexByte(name, '.')+1:]
+	isNumber := strings.Trim(last, "0123456789") == ""
+
+	return name, len(name) <= maxName && !isNumber
 }
 
 func notInLabels(r rune) bool {

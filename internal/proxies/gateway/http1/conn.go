@@ -186,6 +186,12 @@ func (c *Conn) ReadResponse(h *Head, method string) error {
 
 // readLines reads up to an empty line, and at most limit bytes. If skipEmpty is true, it ignores leading empty lines.
 func (c *Conn) readLines(limit int, skipEmpty bool) (string, error) {
+	if head := c.bufferedHead(); head != nil && len(head) <= limit {
+		_, _ = c.reader.Discard(len(head)) // these bytes are buffered
+
+		return string(head), nil
+	}
+
 	var stackBuffer [2048]byte
 	text, start := stackBuffer[:0], 0
 	for total := 0; ; {
@@ -206,6 +212,21 @@ func (c *Conn) readLines(limit int, skipEmpty bool) (string, error) {
 			return string(text), nil
 		}
 	}
+}
+
+// bufferedHead returns the buffered lines up to and including the first empty one. It returns nil unless they are an
+// ordinary head, which has arrived whole, and has no empty line at its start and none without a carriage return.
+func (c *Conn) bufferedHead() []byte {
+	const end = "\n\r\n"
+
+	buffered, _ := c.reader.Peek(c.reader.Buffered()) // this reads nothing
+
+	i := bytes.Index(buffered, []byte(end))
+	if i < 0 || buffered[0] <= ' ' || bytes.Contains(buffered[:i+1], []byte("\n\n")) {
+		return nil
+	}
+
+	return buffered[:i+len(end)]
 }
 
 func unexpected(err error) error {
