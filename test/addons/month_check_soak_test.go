@@ -179,7 +179,7 @@ func (m *month) comparePrediction(output string, pushedAt time.Time, compared ma
 			}
 
 			// The end of a pin has an assumption of its own.
-			if strings.Contains(reason, "no value was changed only there") && m.hasOwnEditsSinceUpgrade(cluster) {
+			if strings.Contains(reason, "no value was changed only there") && !m.followsPlainUpgrade(cluster) {
 				compared["assumption does not fit"]++
 				continue
 			}
@@ -195,23 +195,26 @@ func (m *month) comparePrediction(output string, pushedAt time.Time, compared ma
 	}
 }
 
-// hasOwnEditsSinceUpgrade reports whether, with or after its last new chart, a followed cluster has got a value that its
-// follower lacks.
-func (m *month) hasOwnEditsSinceUpgrade(follower string) bool {
+// followsPlainUpgrade reports whether each followed cluster has got its chart by an upgrade, has retained the add-on, and
+// has since got no value that its follower lacks.
+func (m *month) followsPlainUpgrade(follower string) bool {
 	now := m.oracle.tip()
 
-	return slices.ContainsFunc(followedBy(follower), func(followed string) bool {
-		before := m.oracle.commits[0]
+	return !slices.ContainsFunc(followedBy(follower), func(followed string) bool {
+		// The first of these commits is the last one with another chart.
+		since := m.oracle.commits
 
-		for _, commit := range m.oracle.commits {
+		for i, commit := range m.oracle.commits {
 			if commit.written(followed, byChart) != now.written(followed, byChart) {
-				before = commit
+				since = m.oracle.commits[i:]
 			}
 		}
 
-		return slices.ContainsFunc(monthSettings, func(setting string) bool {
+		wasDeselected := slices.ContainsFunc(since, func(commit monthCommit) bool { return !commit.selects(followed) })
+
+		return wasDeselected || slices.ContainsFunc(monthSettings, func(setting string) bool {
 			theirs := now.written(followed, setting)
-			return setting != byChart && theirs != before.written(followed, setting) && theirs != now.written(follower, setting)
+			return setting != byChart && theirs != since[0].written(followed, setting) && theirs != now.written(follower, setting)
 		})
 	})
 }
