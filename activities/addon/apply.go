@@ -280,7 +280,12 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 	inventory := health.RecordChanges(preview.InventoryAfter(&p.Plan.Plan, uids), p.request.Previous, &p.Plan.Plan, p.addon.Status.Sync.Hash, a.Now())
 	a.recordSkipped(ctx, p, inventory)
 
-	d, err := a.Store.PutInventory(ctx, p.addon.Name, inventory)
+	// Most upgrades change no object's identity, and so need no new inventory.
+	d, err := a.Store.InventoryDigest(p.addon.Name, inventory)
+	if err == nil && d != p.Previous {
+		d, err = a.Store.PutInventory(ctx, p.addon.Name, inventory)
+	}
+
 	if err != nil {
 		return err
 	}

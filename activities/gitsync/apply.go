@@ -124,12 +124,21 @@ func (a *Activities) remove(ctx context.Context, r removal) error {
 	})
 }
 
-// withLatest reads the latest version of an Addon and passes it to the callback, retrying on conflicts. It fails
-// if the Addon's UID, owning GitSync or source annotation changed since the plan was made.
+// withLatest passes a copy of an Addon to a callback that writes it with an optimistic lock. After a conflict, it tries
+// again with the latest version. It fails if the Addon's UID, owning GitSync or source annotation changed since the plan
+// was made.
 func (a *Activities) withLatest(ctx context.Context, planned *addons.Addon, change func(*addons.Addon) error) error {
 	origin := func(a *addons.Addon) [4]string {
 		return [4]string{string(a.UID), a.Labels[addons.LabelGitOps], a.Labels[addons.LabelGitSync], a.Annotations[addons.AnnotationSource]}
 	}
+
+	unchanged := planned.DeepCopy()
+	defer a.seen.record(unchanged)
+
+	if err := change(unchanged); !apierrors.IsConflict(err) {
+		return err
+	}
+
 	return retry.RetryOnConflict(conflictBackoff, func() error {
 		var live addons.Addon
 		if err := a.client.Get(ctx, client.ObjectKeyFromObject(planned), &live); err != nil {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -48,6 +49,8 @@ type Options struct {
 	NoRollback bool
 	// Created, if set, has the objects that were created a moment ago. They are not read again.
 	Created *manifest.CreatedObjects
+	// Read has the objects that the caller has just read. They are not read again either.
+	Read map[manifest.ID]*unstructured.Unstructured
 }
 
 // Check returns the health of the least healthy object. The message comes from the object's controller, so it

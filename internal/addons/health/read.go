@@ -56,7 +56,7 @@ func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Own
 		return f, err
 	}
 
-	live, err := read(ctx, reader, k, o.ID, opts.Created)
+	live, err := read(ctx, reader, k, o.ID, opts)
 
 	switch {
 	case err != nil:
@@ -138,11 +138,18 @@ func byCheck(ctx context.Context, check *CustomCheck, live *unstructured.Unstruc
 
 // read gets an object. For Secrets and ConfigMaps, whose data may be sensitive or large, it gets only the
 // metadata, unless a health check needs the data.
-func read(ctx context.Context, reader client.Reader, k kindMapping, id manifest.ID, fresh *manifest.CreatedObjects) (*unstructured.Unstructured, error) {
-	if response := fresh.Get(id); response != nil {
+func read(ctx context.Context, reader client.Reader, k kindMapping, id manifest.ID, opts Options) (*unstructured.Unstructured, error) {
+	if response := opts.Created.Get(id); response != nil {
 		return response, nil
 	}
-	gvk, key := k.mapping.GroupVersionKind, client.ObjectKey{Namespace: id.Namespace, Name: id.Name}
+
+	// A manifest may have another API version than the preferred one, for which the rules and checks are written.
+	gvk := k.mapping.GroupVersionKind
+	if known := opts.Read[id]; known != nil && known.GroupVersionKind() == gvk {
+		return known, nil
+	}
+
+	key := client.ObjectKey{Namespace: id.Namespace, Name: id.Name}
 	if k.check != nil || gvk.Group != "" || gvk.Kind != "Secret" && gvk.Kind != "ConfigMap" {
 		live := &unstructured.Unstructured{}
 		live.SetGroupVersionKind(gvk)

@@ -74,11 +74,13 @@ func (o Owner) podsIn(ctx context.Context, reader client.Reader, namespace strin
 		lists errgroup.Group
 	)
 
-	// The lists run at once, because a rollback allows little time.
 	scope := &client.ListOptions{Namespace: namespace, Limit: maxListed}
-	controllers := make([]metav1.PartialObjectMetadataList, len(workload.Controllers))
+	if err := reader.List(ctx, &pods, scope); err != nil || len(pods.Items) == 0 {
+		return nil, err
+	}
 
-	lists.Go(func() error { return reader.List(ctx, &pods, scope) })
+	// The other lists run at once, because a rollback allows little time.
+	controllers := make([]metav1.PartialObjectMetadataList, len(workload.Controllers))
 
 	for i, kind := range workload.Controllers {
 		controllers[i].SetGroupVersionKind(kind)

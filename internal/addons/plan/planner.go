@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/dynamic"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -72,6 +73,8 @@ type Request struct {
 	Replans bool
 	// Secrets are values to mask in addition to those of the Secrets in Set.
 	Secrets [][]byte
+	// Live, if it is not nil, receives the rendered objects as Planner.Plan has read them.
+	Live map[manifest.ID]*unstructured.Unstructured
 }
 
 // Planner compares rendered objects with a cluster.
@@ -103,6 +106,12 @@ func (p Planner) Plan(ctx context.Context, r Request) (*Plan, error) {
 
 	if err != nil {
 		return nil, err
+	}
+
+	for _, t := range s.targets {
+		if r.Live != nil && t.live != nil {
+			r.Live[t.id] = t.live
+		}
 	}
 
 	out, err := s.planWithPrunes(ctx, items)

@@ -18,19 +18,22 @@ import (
 
 // setInventory sets out.Inventory, the list of the add-on's objects that is to be stored next. It also sets that
 // list's digest, and the health of the objects that are already applied.
-func (pv *Previewer) setInventory(ctx context.Context, a *addons.Addon, out *Preview, previous storage.Inventory, secrets mask.Mask) error {
+func (p *planning) setInventory(ctx context.Context, secrets mask.Mask) error {
+	a, out := p.addon, p.out
+	previous := p.before.inventory
 	applied := previous
+
 	if applyPending(a, out) {
 		out.Inventory = pendingInventory(previous, out.Plan, out.Render.Content)
 	} else {
-		out.Inventory = health.RecordChanges(exactInventory(out.Plan), previous, out.Plan, out.Render.Content, pv.Now())
+		out.Inventory = health.RecordChanges(exactInventory(out.Plan), previous, out.Plan, out.Render.Content, p.Now())
 		applied = out.Inventory
 	}
 	var err error
 	// An empty digest means that the add-on has no inventory. An add-on with only hooks gets a digest for its
 	// empty list, because an uninstall starts from the inventory.
 	if len(out.Inventory) > 0 || len(out.Hooks) > 0 || out.Previous != "" {
-		out.InventoryDigest, err = pv.Store.InventoryDigest(a.Name, out.Inventory)
+		out.InventoryDigest, err = p.Store.InventoryDigest(a.Name, out.Inventory)
 		if err != nil {
 			return err
 		}
@@ -39,7 +42,7 @@ func (pv *Previewer) setInventory(ctx context.Context, a *addons.Addon, out *Pre
 		return nil
 	}
 
-	out.Health, err = pv.Health(ctx, applied, secrets, health.Options{})
+	out.Health, err = p.Health(ctx, applied, secrets, health.Options{Read: p.live})
 
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/harmgate"
@@ -32,6 +33,8 @@ type planning struct {
 	droppedValues string
 	// killedHooks has a finding for each running Job or Pod that a hook of the plan would replace.
 	killedHooks []harmgate.Finding
+	// live has the objects that the last plan has read.
+	live map[manifest.ID]*unstructured.Unstructured
 }
 
 // placeDeferred resolves the namespaces of objects that were rendered and stored before their kind was served.
@@ -171,7 +174,7 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 		return err
 	}
 	out.PlanDigest = before.samePlan(out)
-	return p.setInventory(ctx, a, out, before.inventory, secrets)
+	return p.setInventory(ctx, secrets)
 }
 
 // describeRollback names the objects that a rollback skips, and describes a rejected revision that writes nothing.
@@ -229,6 +232,9 @@ func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 	case Upgrade:
 		r.Reverts = p.reverts(ctx)
 	}
+
+	p.live = map[manifest.ID]*unstructured.Unstructured{}
+	r.Live = p.live
 
 	out.Plan, err = p.Planner().Plan(ctx, r)
 	if err != nil {
