@@ -14,6 +14,10 @@ import (
 // errNextJob means that the operation has taken another job for the same subject, and runs its steps again.
 var errNextJob = errors.New("the operation has another job")
 
+// handsOverSuccessor is the plan version from which a waiting operation returns the sync that supersedes it. In earlier
+// versions, the Addon's workflow previews that change again.
+const handsOverSuccessor = 14
+
 // execution is the inside of an operation.
 type execution struct {
 	*run
@@ -38,6 +42,8 @@ type execution struct {
 	awaitedHealth bool
 	// replaced is true if the operation has stopped for a change that replaces its release.
 	replaced bool
+	// successor is the sync that has superseded the operation, if the Addon's workflow would have decided on it too.
+	successor job
 	// writtenBy is the attribution of the writes, if a later commit has skipped the remaining hooks.
 	writtenBy wire.AddonAttribution
 }
@@ -58,11 +64,12 @@ func operate(ctx workflow.Context, in operation.Handover[handover], steps func(*
 
 	o.inbox.drain(o.run)
 
-	if err != nil {
+	if err != nil && o.successor.Kind != jobApply {
 		o.outdateClaim()
 	}
 
 	in.Run = o.handOver()
+	in.Run.Job = o.successor
 
 	return operation.Close(ctx, o.addon, in, outcome)
 }
@@ -155,6 +162,10 @@ func (o *execution) pollJob(ctx workflow.Context) error {
 	case j.Kind == jobWait:
 		return stoppedError(s.Stored.Message)
 	case j.Kind == jobUnplanned, s.subjectOf(j) != o.op.Subject:
+		if j.Kind == jobApply && s.Version >= handsOverSuccessor {
+			o.successor = j
+		}
+
 		return o.supersededBy(j)
 	}
 

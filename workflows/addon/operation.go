@@ -6,6 +6,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/loop"
 	"example.com/fairlead/workflows/internal/operation"
 )
 
@@ -13,7 +14,7 @@ import (
 
 // handover is the part of a run that passes to an operation and back. The type run describes the fields.
 type handover struct {
-	// Job is set in the operation's input.
+	// Job is set in the operation's input. In its result, it is the operation's successor, if that is known.
 	Job job `json:"job,omitzero"`
 	// Input is what would also pass to the next run.
 	Input
@@ -24,15 +25,34 @@ type handover struct {
 	HealthChanged bool            `json:"healthChanged,omitempty"`
 }
 
-// runOperation runs a job as an operation, and takes the state back when that ends.
-func (r *run) runOperation(ctx workflow.Context, j job) error {
+// runOperations runs a job as an operation, and then each successor that an operation has decided on.
+func (r *run) runOperations(ctx workflow.Context, j job) (err error) {
+	for {
+		j, err = r.runOperation(ctx, j)
+		if err != nil || j.Kind == jobWait {
+			return err
+		}
+
+		// The decision is outdated by whatever has arrived since.
+		r.inbox.drain(r)
+		r.finishWork()
+
+		if r.hasWork() || loop.HistoryFull(ctx) {
+			r.outdateClaim()
+			return nil
+		}
+	}
+}
+
+// runOperation runs a job as an operation, and takes the state back when that ends. It returns the successor, if any.
+func (r *run) runOperation(ctx workflow.Context, j job) (successor job, _ error) {
 	s := &r.state
 	op := newOperation(s, r.addon, r.claimed, j)
 
 	switch j.Kind {
 	case jobApply, jobUninstall:
 		if err := r.supersede(ctx, j.Plan, "the next operation: "+op.Summary); err != nil {
-			return err
+			return job{}, err
 		}
 	case jobUnplanned:
 		r.recordStop(ctx, s.Failure.Message)
@@ -40,7 +60,7 @@ func (r *run) runOperation(ctx workflow.Context, j job) error {
 
 	// Only this workflow can find out who sent a request.
 	if err := r.writeSyncRequests(ctx); err != nil {
-		return err
+		return job{}, err
 	}
 
 	s.Operations = max(s.Operations, wire.OperationNumber(r.claimed.Operation)) + 1
@@ -50,7 +70,7 @@ func (r *run) runOperation(ctx workflow.Context, j job) error {
 	return r.runChild(ctx, in)
 }
 
-func (r *run) runChild(ctx workflow.Context, in operation.Handover[handover]) error {
+func (r *run) runChild(ctx workflow.Context, in operation.Handover[handover]) (successor job, _ error) {
 	id := wire.OperationID(wire.AddonID(r.addon), in.Type, r.state.Operations)
 	child := &operation.Child[handover, signal]{
 		ID:     id,
@@ -81,7 +101,7 @@ func (r *run) runChild(ctx workflow.Context, in operation.Handover[handover]) er
 	out := child.Execute(ctx, in)
 
 	if ctx.Err() != nil {
-		return ctx.Err()
+		return job{}, ctx.Err()
 	}
 
 	r.inbox.drainSyncs(r)
@@ -93,6 +113,7 @@ func (r *run) runChild(ctx workflow.Context, in operation.Handover[handover]) er
 		out.Run.Asks = r.syncRequests
 		r.takeOver(out.Run)
 		r.state.FailedSubject = ""
+		successor = out.Run.Job
 
 		if out.Failure != "" {
 			r.state.FailedSubject = out.Subject
@@ -107,7 +128,7 @@ func (r *run) runChild(ctx workflow.Context, in operation.Handover[handover]) er
 		r.onSignal(s)
 	}
 
-	return r.index(ctx, r.state.Stored)
+	return successor, r.index(ctx, r.state.Stored)
 }
 
 func (r *run) handOver() handover {

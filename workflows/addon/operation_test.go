@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"slices"
 	"sync"
 	"testing"
 
@@ -44,6 +45,7 @@ var wantOperations = map[string]string{
 	"idle-edit-during-the-health-wait":    "sync Completed, sync Canceled, sync Failed, rollback Completed",
 	"fix-replaces-a-stalled-hook":         "sync Canceled, sync Completed",
 	"overtaken-before-its-tests":          "sync Canceled, sync Completed",
+	"successor-is-previewed-once":         "sync Canceled, sync Completed",
 }
 
 var operationScenarios = map[string]func(p *player){
@@ -114,6 +116,27 @@ var operationScenarios = map[string]func(p *player){
 		})
 		close(hookMayEnd)
 		p.awaitPhase(wire.AddonSynced)
+	},
+	"successor-is-previewed-once": func(p *player) {
+		p.health.Status = "Progressing"
+		p.start()
+		p.awaitPhase(wire.AddonSynced)
+		p.Idle()
+
+		p.change(func(o *fake) {
+			o.calls = nil
+			o.content = "v2"
+			o.health.Status = wire.Healthy
+		})
+		p.until("the successor is applied", func(o *fake) bool { return o.claim.Stored.AppliedHash == "v2" })
+		p.Idle()
+
+		p.mu.Lock()
+		defer p.mu.Unlock()
+
+		if previews := slices.DeleteFunc(slices.Clone(p.calls), func(name string) bool { return name != previewed }); len(previews) != 1 {
+			p.T.Errorf("calls = %q, want one preview", p.calls)
+		}
 	},
 	"tests-wait-for-health": func(p *player) {
 		p.claim.Test = true

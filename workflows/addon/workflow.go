@@ -138,7 +138,7 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 		return r.release(ctx)
 	}
 
-	if err := r.runOperation(ctx, j); err != nil || r.dirty || !r.state.uninstalled(r.claimed) {
+	if err := r.runOperations(ctx, j); err != nil || r.dirty || !r.state.uninstalled(r.claimed) {
 		return false, err
 	}
 
