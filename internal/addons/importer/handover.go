@@ -2,9 +2,10 @@ package importer
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // resources maps app kinds to kubectl resource names. The names are fully qualified, because other operators
@@ -18,8 +19,6 @@ var resources = map[string]string{
 	kindFluxInstance:   "fluxinstances." + groupFluxOperator,
 	kindRelease:        "secret",
 }
-
-var plainWord = regexp.MustCompile(`^[-A-Za-z0-9_./=,:@+]+$`)
 
 // handover builds the shell commands that move the imported apps of one cluster to Fairlead. An app is a unit that
 // Argo CD, Flux or Helm deploys, such as an Application or a Helm release.
@@ -174,10 +173,9 @@ func (o *Options) kubectl(namespace string, args ...string) string {
 
 func shell(words []string) string {
 	for i, word := range words {
-		if !plainWord.MatchString(word) {
-			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
+		words[i] = text.ShellWord(word)
 	}
+
 	return strings.Join(words, " ")
 }
 
@@ -186,4 +184,4 @@ func deferred(command string) string { return "#    " + strings.ReplaceAll(comma
 
 func comment(format string, args ...any) string { return "# " + oneLine(fmt.Sprintf(format, args...)) }
 
-func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+func oneLine(s string) string { return strings.Join(strings.Fields(s), " ") }

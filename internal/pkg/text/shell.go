@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-var shellSafe = regexp.MustCompile(`^[\w./:@-]+$`)
+// shellSafe excludes a leading =, which zsh expands.
+var shellSafe = regexp.MustCompile(`^[\w./:@,+-][\w./:@,+=-]*$`)
 
 // ShellWord returns s as one word of a command that a user can paste into a POSIX shell. It quotes s only if necessary.
 func ShellWord(s string) string {
