@@ -26,6 +26,8 @@ type Job[In, Out, Q, A any] struct {
 	// Chart selects the limits for charts instead of those for builds. A chart's questions are about the live cluster,
 	// so their answers are never reused, and the child waits for them.
 	Chart bool
+	// Small replaces the memory limit for charts with a lower, fixed one.
+	Small bool
 	// Classes are the sentinel errors that errors.Is recognizes across the processes, in addition to commonClasses.
 	Classes []error
 	// Cheap, if set, selects the questions that can be answered again at little cost. Their answers are not retained
@@ -50,6 +52,8 @@ func (j Job[In, Out, Q, A]) CallIn(ctx context.Context, pool *Pool, name string,
 	case pool != nil:
 	case all == nil:
 		return j.Run(ctx, in, askWith(ctx))
+	case j.Small:
+		pool = all.small
 	case j.Chart:
 		pool = all.charts
 	default:

@@ -33,6 +33,8 @@ type Limits struct {
 	setting string
 	subject string
 	advice  string
+	// isFixed means that no flag raises Memory.
+	isFixed bool
 }
 
 // ChartLimits returns the default limits for the templates of a chart.
@@ -53,6 +55,15 @@ func BuildLimits() Limits {
 	}
 }
 
+// small returns l with the memory limit of Job.Small. With the 40 MiB that a child can allocate between two polls, it
+// stays below 200 MB.
+func (l Limits) small() Limits {
+	l.Memory = 150 << 20
+	l.isFixed = true
+
+	return l
+}
+
 // Exceeded reports whether err says that a task exceeded a limit.
 func Exceeded(err error) bool {
 	return errors.Is(err, ErrTime) || errors.Is(err, ErrMemory) || errors.Is(err, ErrRecursion)
@@ -63,6 +74,10 @@ func (l Limits) timeError() error {
 }
 
 func (l Limits) memoryError() error {
+	if l.isFixed {
+		return fetch.Permanent("%w of %d MiB; %s, or split the input", ErrMemory, l.Memory>>20, l.advice)
+	}
+
 	return fetch.Permanent("%w of %d MiB; %s, or raise --%s-memory-mib (the chart's addons.%[4]s.memoryMiB)", ErrMemory, l.Memory>>20, l.advice, l.setting)
 }
 

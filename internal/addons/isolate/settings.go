@@ -20,7 +20,8 @@ const flagBudget = "memory-budget"
 const buildIdle = 5 * time.Second
 
 // pools run the jobs of this process. Charts have their own, because a kustomization waits for its helmCharts.
-type pools struct{ charts, builds *Pool }
+// So do small jobs, because a child's peak memory includes that of its earlier tasks.
+type pools struct{ charts, builds, small *Pool }
 
 // enabled is global because the limits protect the whole process. Jobs start wherever a source's YAML or chart is
 // parsed, and a caller that forgot to pass the pools would run its job without limits. It is nil in tests, which have
@@ -77,7 +78,8 @@ func Enable(f *pflag.FlagSet) error {
 	})
 
 	all[1].Idle = buildIdle
-	enabled.Store(&pools{charts: all[0], builds: all[1]})
+	small := &Pool{Command: all[0].Command, Limits: all[0].Limits().small}
+	enabled.Store(&pools{charts: all[0], builds: all[1], small: small})
 
 	return nil
 }

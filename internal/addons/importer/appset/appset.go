@@ -62,14 +62,14 @@ type expansion struct {
 	values, text int
 }
 
-// expand runs in the child process.
-func expand(_ context.Context, set request, ask isolate.Ask[question, answer]) ([]map[string]any, error) {
+// expand runs in the child process. It encodes each Application at once, because its maps take ten times the memory.
+func expand(_ context.Context, set request, ask isolate.Ask[question, answer]) ([]json.RawMessage, error) {
 	e := expansion{ask: ask, parsed: map[[2]string]*template.Template{}}
 	if err := convert(set.Spec, &e.spec); err != nil {
 		return nil, fmt.Errorf("spec: %w", err)
 	}
 
-	var apps []map[string]any
+	var apps []json.RawMessage
 
 	for i, generator := range e.Generators {
 		all, err := e.generate(generator)
@@ -79,12 +79,12 @@ func expand(_ context.Context, set request, ask isolate.Ask[question, answer]) (
 
 		fields := render.Merge(e.Template, generatorTemplate(generator))
 		for _, p := range all {
-			app, err := e.application(fields, p)
+			app, err := e.application(set.Namespace, fields, p)
 			if err != nil {
 				return nil, err
 			}
-			app.SetNamespace(set.Namespace)
-			apps = append(apps, app.Object)
+
+			apps = append(apps, app)
 		}
 	}
 	return apps, nil
@@ -122,7 +122,7 @@ func withoutEmpty(m map[string]any) map[string]any {
 	return m
 }
 
-func (e *expansion) application(fields map[string]any, p params) (*unstructured.Unstructured, error) {
+func (e *expansion) application(namespace string, fields map[string]any, p params) (json.RawMessage, error) {
 	object, err := e.renderMap(fields, p)
 	if err != nil {
 		return nil, fmt.Errorf("template: %w", err)
@@ -132,13 +132,17 @@ func (e *expansion) application(fields map[string]any, p params) (*unstructured.
 			return nil, fmt.Errorf("templatePatch: %w", err)
 		}
 	}
+
 	app := &unstructured.Unstructured{Object: object}
 	app.SetAPIVersion("argoproj.io/v1alpha1")
 	app.SetKind("Application")
+	app.SetNamespace(namespace)
+
 	if app.GetName() == "" {
 		return nil, errors.New("the template has no metadata.name")
 	}
-	return app, nil
+
+	return json.Marshal(app.Object)
 }
 
 // patch applies templatePatch as a JSON merge patch. Argo CD uses a strategic merge patch, which has the same

@@ -2,6 +2,7 @@ package appset
 
 import (
 	"context"
+	"encoding/json"
 	"io/fs"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -9,11 +10,11 @@ import (
 	"example.com/fairlead/internal/addons/isolate"
 )
 
-// This file expands an ApplicationSet in a child process with the limits of a chart, because a template function such
-// as repeat can take any memory and time. Files and clusters stay in the parent, which the child queries.
+// This file expands an ApplicationSet in a child process with limits, because a template function such as repeat can
+// take any memory and time. Files and clusters stay in the parent, which the child queries.
 
-var expandJob = isolate.Register(isolate.Job[request, []map[string]any, question, answer]{
-	Name: "expand the ApplicationSet", Chart: true, Run: expand,
+var expandJob = isolate.Register(isolate.Job[request, []json.RawMessage, question, answer]{
+	Name: "expand the ApplicationSet", Chart: true, Small: true, Run: expand,
 })
 
 type request struct {
@@ -36,9 +37,9 @@ type answer struct {
 
 // Expand returns the Applications that the ApplicationSet generates.
 func Expand(ctx context.Context, set *unstructured.Unstructured, in Inputs) (apps []*unstructured.Unstructured, _ error) {
-	objects, err := expandJob.Call(ctx, request{Namespace: set.GetNamespace(), Spec: set.Object["spec"]}, in.answer)
-	for _, object := range objects {
-		apps = append(apps, &unstructured.Unstructured{Object: object})
+	encoded, err := expandJob.Call(ctx, request{Namespace: set.GetNamespace(), Spec: set.Object["spec"]}, in.answer)
+	if err == nil {
+		err = convert(encoded, &apps)
 	}
 
 	return apps, err
