@@ -2,9 +2,12 @@ package cmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -131,7 +134,7 @@ func (r *renderOptions) check(f *pflag.FlagSet) error {
 		return nil
 	}
 
-	for _, name := range []string{flagRepo, flagCacheDir, flagCluster, flagClustersFile, "render-timeout", "render-memory-mib", "build-timeout", "build-memory-mib"} {
+	for _, name := range []string{flagRepo, flagCacheDir, flagCluster, flagClustersFile} {
 		if f.Changed(name) {
 			return fmt.Errorf("--%s requires -f", name)
 		}
@@ -146,8 +149,13 @@ func (r *renderOptions) check(f *pflag.FlagSet) error {
 }
 
 func (r *renderOptions) runChart(ctx context.Context, out, errs io.Writer) error {
-	source, err := render.Open(r.chart)
-	if err != nil {
+	renderer := render.IsolatedRenderer{WithText: true}
+
+	// The child loads a directory, because Helm parses the files as it reads them. An archive may come from a pipe.
+	archive, err := os.ReadFile(r.chart)
+	if errors.Is(err, syscall.EISDIR) {
+		renderer.Dir = r.chart
+	} else if err != nil {
 		return fmt.Errorf("--%s: %w", flagChart, err)
 	}
 
@@ -155,11 +163,15 @@ func (r *renderOptions) runChart(ctx context.Context, out, errs io.Writer) error
 	if err != nil {
 		return err
 	}
-	result, err := render.Chart(ctx, source, req)
-	if err != nil {
+
+	// Like Helm, show the warnings unmasked, and print the text even if it has an invalid object.
+	result, err := renderer.Render(isolate.ShowWarnings(ctx, strings.Clone), archive, req)
+	if result.Text == nil {
 		return fmt.Errorf("%s: %w", r.chart, err)
 	}
-	_, err = io.WriteString(out, result.Text(r.withHooks))
+
+	_, err = io.WriteString(out, result.Printed(r.withHooks))
+
 	return err
 }
 

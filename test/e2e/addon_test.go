@@ -47,10 +47,19 @@ func TestAddonRenderPrintsWhatHelmPrints(t *testing.T) {
 
 func TestAddonRenderExplainsInvalidArguments(t *testing.T) {
 	chart := func(name string) string { return filepath.Join(renderData, "charts", name) }
+
+	// Helm expands these aliases to 1 GB while it loads the chart.
+	large := t.TempDir()
+	write(t, large, map[string]string{
+		"Chart.yaml":  "{apiVersion: v2, name: large, version: 1.0.0}",
+		"values.yaml": "s: &s " + strings.Repeat("x", 100_000) + "\nr: [" + strings.Repeat("*s,", 10_000) + "]\n",
+	})
+
 	cases := map[string]struct {
 		args []string
 		says string
 	}{
+		"a chart past the memory limit": {args: []string{"--chart", large, "--release", "shop", "--render-memory-mib", "100"}, says: "memory limit of 100 MiB"},
 		"no chart":                      {args: []string{"--release", "shop"}, says: "or --chart"},
 		"no release":                    {args: []string{"--chart", chart("plain")}, says: "pass --release"},
 		"a missing chart":               {args: []string{"--chart", "nowhere", "--release", "shop"}, says: "nowhere"},

@@ -23,6 +23,8 @@ type IsolatedRenderer struct {
 	Pool *isolate.Pool
 	// WithText fills IsolatedResult.Text.
 	WithText bool
+	// Dir, if set, is a chart's directory, which the child loads instead of an archive. See Directory.
+	Dir string
 }
 
 // IsolatedResult is a rendered chart.
@@ -80,7 +82,7 @@ func (r IsolatedRenderer) Render(ctx context.Context, archive []byte, req Reques
 		return object, err
 	}
 
-	in := input{Request: req, Archive: archive, WithText: r.WithText, Values: req.Values, Lookup: req.Lookup != nil}
+	in := input{Request: req, Archive: archive, Dir: r.Dir, WithText: r.WithText, Values: req.Values, Lookup: req.Lookup != nil}
 
 	result, err := chartJob.CallIn(ctx, r.Pool, chartJob.Name+" for release "+req.Release, in, lookup)
 	if err != nil {
@@ -106,6 +108,7 @@ type input struct {
 	Request
 
 	Archive  []byte
+	Dir      string
 	WithText bool
 	// These hide the fields of Request that JSON would change or cannot hold.
 	Values isolate.Values
@@ -113,8 +116,16 @@ type input struct {
 	Hash   isolate.None
 }
 
+func (in input) load() (*Source, error) {
+	if in.Dir != "" {
+		return Directory(in.Dir)
+	}
+
+	return Archive(in.Archive)
+}
+
 func run(ctx context.Context, in input, ask isolate.Ask[Question, isolate.Values]) (IsolatedResult, error) {
-	chart, err := Archive(in.Archive)
+	chart, err := in.load()
 	if err != nil {
 		return IsolatedResult{}, err
 	}

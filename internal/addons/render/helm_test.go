@@ -62,9 +62,18 @@ func helm(t *testing.T, args ...string) (string, error) {
 	return out.String(), nil
 }
 
+// openChart loads a chart's directory or archive.
+func openChart(path string) (*render.Source, error) {
+	if archive, err := os.ReadFile(path); err == nil {
+		return render.Archive(archive)
+	}
+
+	return render.Directory(path)
+}
+
 // withRender returns this package's output.
 func (c templateCall) withRender(path string, hooks bool) (string, error) {
-	source, err := render.Open(path)
+	source, err := openChart(path)
 	if err != nil {
 		return "", err
 	}

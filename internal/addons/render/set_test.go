@@ -15,7 +15,7 @@ import (
 // renderChart renders a chart in testdata. change, if not nil, modifies the request first.
 func renderChart(t testing.TB, chart string, change func(*render.Request)) (*render.Result, error) {
 	t.Helper()
-	source, err := render.Open(chartDir(chart))
+	source, err := render.Directory(chartDir(chart))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func TestHooksAreInHelmExecutionOrder(t *testing.T) {
 }
 
 func TestRenderHonorsContextDeadline(t *testing.T) {
-	source, err := render.Open(chartDir("endless"))
+	source, err := render.Directory(chartDir("endless"))
 	if err != nil {
 		t.Fatal(err)
 	}

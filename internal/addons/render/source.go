@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"helm.sh/helm/v3/pkg/chart/loader"
@@ -55,26 +54,6 @@ func Directory(dir string) (*Source, error) {
 	}
 	if err := checkFiles(s.files); err != nil {
 		return nil, fmt.Errorf("load the chart in %s: %w", dir, err)
-	}
-	return s, nil
-}
-
-// Open loads a chart directory or archive.
-func Open(path string) (*Source, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, fmt.Errorf("open the chart: %w", err)
-	}
-	if info.IsDir() {
-		return Directory(path)
-	}
-	data, err := os.ReadFile(path) // #nosec G304 -- the chart that was asked for
-	if err != nil {
-		return nil, fmt.Errorf("open the chart: %w", err)
-	}
-	s, err := Archive(data)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return s, nil
 }

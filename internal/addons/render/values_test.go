@@ -78,7 +78,7 @@ func TestRenderDoesNotModifyValues(t *testing.T) {
 }
 
 func TestRenderDoesNotModifySource(t *testing.T) {
-	source, err := render.Open(chartDir("parent"))
+	source, err := render.Directory(chartDir("parent"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +104,7 @@ func TestRenderDoesNotModifySource(t *testing.T) {
 }
 
 func TestConcurrentRendersAreIndependent(t *testing.T) {
-	source, err := render.Open(chartDir("parent"))
+	source, err := render.Directory(chartDir("parent"))
 	if err != nil {
 		t.Fatal(err)
 	}
