@@ -128,7 +128,7 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	}
 	r.sources.Store(sources)
 
-	cached := &watch.SnapshotReader{Reader: r.mgr.GetClient(), Informers: r.mgr.GetCache()}
+	cached := &watch.SnapshotReader{Reader: r.mgr.GetClient(), Informers: r.mgr.GetCache(), Deleted: sources.Forget}
 	directory := &preview.Directory{Live: r.live, Cache: cached, Store: store, Sources: sources}
 	previewer := &preview.Previewer{Sources: sources, Cluster: c, Store: store, Directory: directory, Now: time.Now, Self: own}
 

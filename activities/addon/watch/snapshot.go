@@ -25,6 +25,8 @@ type SnapshotReader struct {
 
 	// Informers is the cache behind the embedded reader.
 	Informers cache.Informers
+	// Deleted is called, at least once, with the name of each Addon that is deleted after the first Shared list.
+	Deleted func(name string)
 
 	subscribed atomic.Bool
 	events     atomic.Uint64
@@ -78,7 +80,12 @@ func (r *SnapshotReader) subscribe(ctx context.Context) error {
 	_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{
 		AddFunc:    func(any) { r.events.Add(1) },
 		UpdateFunc: func(_, _ any) { r.events.Add(1) },
-		DeleteFunc: func(any) { r.events.Add(1) },
+		DeleteFunc: func(deleted any) {
+			r.events.Add(1)
+
+			object, _ := toolscache.DeletionHandlingObjectToName(deleted) // an Addon has a name
+			r.Deleted(object.Name)
+		},
 	})
 	r.subscribed.Store(err == nil)
 

@@ -3,6 +3,7 @@ package watch_test
 import (
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -23,7 +24,9 @@ func TestListIsSharedUntilAnAddonChanges(t *testing.T) {
 	cached, err := cache.New(config, cache.Options{Scheme: live.Scheme(), DefaultNamespaces: map[string]cache.Config{"a": {}, "b": {}}})
 	must(t, err)
 
-	reader := &watch.SnapshotReader{Reader: cached, Informers: cached}
+	var deleted atomic.Value
+
+	reader := &watch.SnapshotReader{Reader: cached, Informers: cached, Deleted: func(name string) { deleted.Store(name) }}
 	if err := reader.List(t.Context(), &addons.AddonList{}, watch.Shared); err == nil {
 		t.Error("List succeeded before the cache started, want an error")
 	}
@@ -77,6 +80,7 @@ func TestListIsSharedUntilAnAddonChanges(t *testing.T) {
 
 	must(t, live.Delete(t.Context(), shop))
 	awaitPaths("")
+	eventually.Until(t, "the deletion is reported", func() bool { return deleted.Load() == "shop" })
 }
 
 func must(t *testing.T, err error) {

@@ -49,6 +49,12 @@ func (s *Sources) OwnedIfUnchanged(ctx context.Context, a *addons.Addon) (owned 
 	return last.owned, err == nil && last.reads.HoldFor(c.files)
 }
 
+// Forget frees what this process has recorded about a deleted add-on.
+func (s *Sources) Forget(name string) {
+	s.lastRenders.Delete(name)
+	s.legacy.Delete(name)
+}
+
 // recordRender records a successful render. inputs is the inputsDigest from before it.
 func (s *Sources) recordRender(a *addons.Addon, in *inputs, inputs string, r Rendered) {
 	helm := a.Spec.Source.Helm

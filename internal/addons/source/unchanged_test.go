@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -53,9 +54,23 @@ func (s *countingSources) RenderUnmarked(ctx context.Context, a *addons.Addon) (
 }
 
 func TestPruneRendersOnlyTheAddonsThatACommitChanges(t *testing.T) {
+	for _, count := range testutil.PickSize([]int{6}, []int{20, 200}) {
+		t.Run(fmt.Sprint(count), func(t *testing.T) { pruneAmong(t, count) })
+	}
+}
+
+// cpuTime returns what this process has used so far.
+func cpuTime() time.Duration {
+	var used syscall.Rusage
+
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &used) // the arguments are valid
+
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
+}
+
+func pruneAmong(t *testing.T, count int) {
 	w := newFixture(t)
 	r := newRepo(t)
-	count := testutil.PickSize(6, 200)
 
 	files := map[string]string{}
 	for i := range count {
@@ -83,13 +98,14 @@ func TestPruneRendersOnlyTheAddonsThatACommitChanges(t *testing.T) {
 
 	for id, taker := range map[string]string{"app0": "app1", "app2": "app2"} {
 		began := time.Now()
+		cpu := cpuTime()
 
 		taking, err := directory.Of(all[0].(*addons.Addon)).Takes(t.Context(), configMapID(id))
 		if want := "the add-on " + taker + " takes it over"; err != nil || taking.Note != want {
 			t.Errorf("%s: %+v, %v; want %q", id, taking, err, want)
 		}
 
-		t.Logf("a prune among %d add-ons took %s", count, time.Since(began))
+		t.Logf("a prune among %d add-ons took %s, with %s of CPU", count, time.Since(began), cpuTime()-cpu)
 	}
 
 	if got := sources.renders.Load(); got != 1 {
@@ -143,6 +159,7 @@ func TestLastRenderIsReusedOnlyIfItsInputsAreUnchanged(t *testing.T) {
 				w.must(w.admin.Update(t.Context(), values))
 			},
 		},
+		{name: "a deletion", addon: r.addon("chart"), change: func(a *addons.Addon) { w.Forget(a.Name) }},
 		{name: "a remote file", addon: r.addon("remote")},
 		{name: "a range of versions", addon: r.addon("range")},
 		{name: "a lookup", addon: r.addon("lookup")},
