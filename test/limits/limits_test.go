@@ -83,11 +83,15 @@ func TestEveryReaderRefusesInputPastItsLimit(t *testing.T) {
 		{name: "values in a digest", read: digestValues, start: aliases, want: "one input"},
 		{name: "values files that add up", read: renderValuesFiles, start: expandingTo(60), want: together},
 		{name: "long lists that add up", read: renderValuesFiles, start: "a:\n", repeated: "- a\n", copies: 200_000, want: together},
-		{name: "list just past the limit", read: tryValues, start: "a:\n", repeated: "- a\n", copies: 2_100_000, want: "2000000 values"},
+		{name: "list just past the limit", read: tryValues, start: "a:\n", repeated: "- a\n", copies: 510_000, want: "500000 values"},
+		{name: "long list", read: renderOneValuesFile, start: "a:\n", repeated: "- a\n", copies: 1_900_000, want: "500000 values"},
+		{name: "long list in a digest", read: digestValues, start: "a:\n", repeated: "- a\n", copies: 1_900_000, want: "one input"},
 		{name: "values file and Secret", read: renderOwnSecret, start: expandingTo(60), want: together},
 		{name: "values files of helmCharts", read: renderHelmCharts, start: expandingTo(60), want: together},
 		{name: "values files in a digest", read: digestValuesFiles, start: expandingTo(60), want: "one input"},
 		{name: "definitions that add up", read: readDefinitions, start: head + "values: " + expandingTo(9), want: together},
+		{name: "variables of many definitions", read: readWithVariable, repeated: "x", copies: 100_000, want: "variables"},
+		{name: "long key in a digest", read: digestLongKey, start: "? " + strings.Repeat("k", 100_000) + "\n:\n" + numbered(3000, "  k%d: v\n"), want: "one input"},
 		{name: "SOPS file in YAML", read: readSOPS, start: "a: " + nested + "\n" + sopsSection, want: tooDeep},
 		{name: "SOPS file in JSON", read: readSOPS, start: `{"a": ` + nested + "," + sopsSection + "}", want: tooDeep},
 		{name: "index in flow style", read: readIndex, start: "{entries: {c: [", repeated: "a,", copies: 10_000_000, want: "2000000 values"},
@@ -99,7 +103,8 @@ func TestEveryReaderRefusesInputPastItsLimit(t *testing.T) {
 		{name: "ApplicationSet", read: importFile, start: matrix(), want: "1000000 values"},
 		{name: "parameters of an ApplicationSet", read: importFile, start: longTemplate(false, strings.Repeat("{{a}}", 10_000)), want: "16 MiB"},
 		{name: "template of an ApplicationSet", read: importFile, start: longTemplate(true, "{{range until 10000}}{{$.a}}{{end}}"), want: "16 MiB"},
-		{name: "function in an ApplicationSet", read: importIsolated, start: longTemplate(true, `{{repeat 600000000 "x" | len}}`), want: "memory limit of 100 MiB"},
+		{name: "function in an ApplicationSet", read: importIsolated, start: longTemplate(true, `{{repeat 600000000 "x" | len}}`), want: "memory limit of 150 MiB"},
+		{name: "loop in an ApplicationSet", read: importIsolated, start: longTemplate(true, `{{$l := list}}{{range until 100000}}{{$l = list $l (upper $.a)}}{{end}}`), want: "memory limit of 150 MiB"},
 		{name: "variables of a Kustomization", read: importChild, start: kustomization("child") + "  targetNamespace: '", repeated: "${A}", copies: 10_000, want: "16 MiB"},
 		{name: "providers file", read: readProviders, start: aliases, want: tooLarge},
 		{name: "tokens file", read: readTokens, start: aliases, want: tooLarge},
@@ -130,9 +135,17 @@ func TestEveryReaderRefusesInputPastItsLimit(t *testing.T) {
 			var memory runtime.MemStats
 
 			runtime.ReadMemStats(&memory)
-			t.Logf("%s of CPU, %d MB", cpu.Round(time.Millisecond), memory.Sys/1e6)
 
-			if cpu > maxCPU || memory.Sys > maxMemory {
+			// This covers the limited children that have been stopped. Maxrss is in KiB.
+			var children syscall.Rusage
+
+			must(t, syscall.Getrusage(syscall.RUSAGE_CHILDREN, &children))
+			cpu += time.Duration(children.Utime.Nano() + children.Stime.Nano())
+			peak := max(int64(memory.Sys), children.Maxrss<<10) // #nosec G115 -- below memoryCap
+
+			t.Logf("%s of CPU, %d MB", cpu.Round(time.Millisecond), peak/1e6)
+
+			if cpu > maxCPU || peak > maxMemory {
 				t.Errorf("want at most %s and %d MB", maxCPU, maxMemory/1_000_000)
 			}
 		})

@@ -65,6 +65,11 @@ func renderValuesFiles(t *testing.T, text []byte) error {
 	return renderWith(t, files, "git: {path: m}\nvaluesFiles: ["+strings.Join(names, ",")+"]")
 }
 
+func renderOneValuesFile(t *testing.T, text []byte) error {
+	files, _ := copiesOf(text)
+	return renderWith(t, files, "git: {path: m}\nvaluesFiles: [v0.yaml]")
+}
+
 // renderOwnSecret has one copy in a values file, and one in a Secret of the add-on's folder.
 func renderOwnSecret(t *testing.T, text []byte) error {
 	files, _ := copiesOf(text)
@@ -111,6 +116,40 @@ func readDefinitions(t *testing.T, text []byte) error {
 	return c.Files[len(c.Files)-2].Err
 }
 
+// readWithVariable reads 300 short definitions that each insert a text five times, and returns the error of the last.
+// An ordinary definition after it must still be valid.
+func readWithVariable(t *testing.T, text []byte) error {
+	const start = head + "clusters: all\nvalues: "
+
+	files := fstest.MapFS{
+		"clusters.yaml": {Data: fmt.Appendf(nil, "clusters: [{name: c, variables: {a: %s}}]", text)},
+		"addons/z.yaml": {Data: []byte(start + "{a: '${{ cluster.name }}'}")},
+	}
+
+	for i := range 300 {
+		files[fmt.Sprintf("addons/v%d.yaml", i)] = &fstest.MapFile{Data: []byte(start + "{a: '" + strings.Repeat("${{ cluster.a }}", 5) + "'}")}
+	}
+
+	c, err := checkout.Read(files, checkout.Layout{Folder: "addons", Scope: checkout.Scope{Cluster: "c", ClustersFile: "clusters.yaml"}})
+	must(t, err)
+	must(t, c.Files[0].Err)
+	must(t, c.Files[len(c.Files)-1].Err)
+
+	return c.Files[len(c.Files)-2].Err
+}
+
+// digestLongKey returns an error if the fields of the text have not become inputs.
+func digestLongKey(t *testing.T, text []byte) error {
+	digests, err := follow.Inputs(t.Context(), &addons.AddonSpec{Values: string(text)}, "", nil)
+	must(t, err)
+
+	if len(digests.Inputs) > 10 {
+		return nil
+	}
+
+	return errors.New("past the limit, a map is one input")
+}
+
 func importCopies(t *testing.T, text []byte) error {
 	files, _ := copiesOf(text)
 	dir := t.TempDir()
@@ -121,10 +160,14 @@ func importCopies(t *testing.T, text []byte) error {
 
 // importIsolated imports a file as the command does, with limited children.
 func importIsolated(t *testing.T, text []byte) error {
-	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
-	isolate.AddFlags(flags)
-	must(t, flags.Set("render-memory-mib", "100"))
-	must(t, isolate.Enable(flags))
+	enableChildren(t)
 
 	return importFile(t, text)
+}
+
+// enableChildren affects the whole process, so call it only under runInChild.
+func enableChildren(t *testing.T) {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	isolate.AddFlags(flags)
+	must(t, isolate.Enable(flags))
 }

@@ -153,7 +153,7 @@ func (c *Check) treeFor(v *version, cluster string, renders *renders, other *tre
 		return nil
 	}
 
-	t := c.newTree(v, v.definitions.Resolved(func(f *checkout.File) checkout.File {
+	t := c.newTree(v, v.definitions.Resolved(v.clusters, cluster, func(f *checkout.File) checkout.File {
 		if other != nil && other.clusters == v.clusters {
 			if a := other.find(f.Name); a != nil && a.Err == nil && bytes.Equal(a.Text, f.Text) {
 				return a.File

@@ -78,7 +78,7 @@ func (e *Edit) versionWith(text []byte) *version {
 		edited.Files = append(edited.Files, e.Tip.Resolve(e.Tip.FS, e.Path, text))
 	}
 
-	indexed := edited.Resolved(func(f *checkout.File) checkout.File { return *f })
+	indexed := edited.Resolved(nil, "", func(f *checkout.File) checkout.File { return *f })
 
 	return newVersion(indexed, e.Tip.FS, checkout.ReadClusters(e.Tip.FS, e.Tip.ClustersFile))
 }

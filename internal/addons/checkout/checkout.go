@@ -35,8 +35,8 @@ func UninstallMark(name string) string { return "[" + UninstallTrailer + ": " + 
 // content looks like an add-on definition.
 const cachedGuesses = 100_000
 
-// cachedFiles is the maximum number of parsed definition files that are cached between polls.
-const cachedFiles = 10_000
+// cachedSyncs is the maximum number of GitSyncs whose parsed definitions are cached between polls.
+const cachedSyncs = 256
 
 // ordinaryDefinition is the length in bytes up to which a definition does not count toward the size of all of them, so
 // that large files cannot crowd out ordinary ones.
@@ -53,8 +53,11 @@ type Source struct {
 	// BaseURL is the URL prefix for repositories that are written as owner/name.
 	BaseURL string
 
-	once            sync.Once
-	guesses, parsed *lru.Cache
+	once    sync.Once
+	guesses *lru.Cache
+	// parsed has the parsedFiles of each GitSync's last read, by name. A cache of files would also retain their earlier
+	// versions, of which one can take 100 MB.
+	parsed *lru.Cache
 }
 
 // Checkout is the content of a branch at one commit.
@@ -71,12 +74,14 @@ type Checkout struct {
 	// file in a subfolder when Recursive is false. See Layout.Excludes.
 	Unread []Unread
 
-	guesses, parsed *lru.Cache
+	guesses *lru.Cache
+	// parsed has the files of this read, and earlier those of the GitSync's previous one.
+	parsed, earlier parsedFiles
 	// byPath and byName hold indexes into Files.
 	byPath map[string]int
 	byName map[string][]int
-	// expansion and size are the budgets of all definitions, which are in memory together.
-	expansion, size *fileutil.YAMLBudget
+	// budget is shared by all definitions, which are in memory together.
+	budget *fileutil.YAMLBudget
 }
 
 // File is a definition file.
@@ -99,7 +104,7 @@ func LayoutOf(g *addons.GitSync) Layout {
 
 // Read parses the definitions of a layout, as a GitSync would. The result has no Repo.
 func Read(files fs.FS, layout Layout) (*Checkout, error) {
-	c := &Checkout{Layout: layout, FS: files, guesses: lru.New(cachedGuesses), parsed: lru.New(cachedFiles)}
+	c := &Checkout{Layout: layout, FS: files, guesses: lru.New(cachedGuesses)}
 	return c.read()
 }
 
@@ -122,14 +127,22 @@ func (s *Source) Open(ctx context.Context, g *addons.GitSync) (*Checkout, error)
 	if err != nil {
 		return nil, err
 	}
-	s.once.Do(func() { s.guesses, s.parsed = lru.New(cachedGuesses), lru.New(cachedFiles) })
-	c := &Checkout{Layout: LayoutOf(g), Repo: repo, guesses: s.guesses, parsed: s.parsed}
+
+	s.once.Do(func() { s.guesses, s.parsed = lru.New(cachedGuesses), lru.New(cachedSyncs) })
+
+	c := &Checkout{Layout: LayoutOf(g), Repo: repo, guesses: s.guesses}
 	if c.Tip, err = c.Repo.Tip(ctx, g.Spec.Branch); err != nil {
 		return nil, err
 	}
 	if c.FS, err = c.Repo.Files(ctx, c.Commit); err != nil {
 		return nil, err
 	}
+
+	cached, _ := s.parsed.Get(g.Name)
+	c.earlier, _ = cached.(parsedFiles)
+
+	// Concurrent reads share the map, so it is cached only once it is complete.
+	defer func() { s.parsed.Add(g.Name, c.parsed) }()
 
 	return c.read()
 }
@@ -177,13 +190,13 @@ func (c *Checkout) read() (*Checkout, error) {
 
 	all := c.Clusters(c.FS)
 
-	return c.Resolved(func(f *File) File { return f.In(all, c.Cluster) }), nil
+	return c.Resolved(all, c.Cluster, func(f *File) File { return f.In(all, c.Cluster) }), nil
 }
 
 func (c *Checkout) find() error {
 	c.byPath, c.byName = map[string]int{}, map[string][]int{}
-	c.expansion = fileutil.ConfigYAML.BudgetBeyond(fileutil.AnyLength)
-	c.size = fileutil.LargeYAML.BudgetBeyond(ordinaryDefinition)
+	c.parsed = parsedFiles{}
+	c.budget = fileutil.DefinitionsYAML.BudgetBeyond(ordinaryDefinition)
 
 	_, err := fs.ReadDir(c.FS, c.Folder)
 	if c.FolderMissing = errors.Is(err, fs.ErrNotExist); c.FolderMissing {
@@ -219,6 +232,8 @@ type version struct {
 	id   git.ObjectID
 }
 
+type parsedFiles map[version]cachedFile
+
 // cachedFile is a file that has been measured. It is parsed once it fits into the budgets of a commit.
 type cachedFile struct {
 	File
@@ -234,9 +249,8 @@ func (c *Checkout) add(file string, e fs.DirEntry) error {
 	}
 	id, inGit := info.Sys().(git.ObjectID)
 	key := version{file, e.Type(), id}
-	cached, _ := c.parsed.Get(key)
 
-	f, ok := cached.(cachedFile)
+	f, ok := c.earlier[key]
 	if !ok {
 		f.File = File{Path: file, Name: strings.TrimSuffix(e.Name(), path.Ext(file))}
 		// A dangling symbolic link in a working copy cannot be read. That error is ignored, because parse rejects
@@ -249,7 +263,7 @@ func (c *Checkout) add(file string, e fs.DirEntry) error {
 	}
 
 	// parse reports a file that exceeds the limit alone.
-	refusal := c.size.Charge(c.expansion.Charge(f.measured)).Err
+	refusal := c.budget.Charge(f.measured).Err
 	fits := refusal == nil || f.measured.Err != nil
 
 	if fits && !f.isParsed {
@@ -258,7 +272,7 @@ func (c *Checkout) add(file string, e fs.DirEntry) error {
 	}
 
 	if inGit {
-		c.parsed.Add(key, f)
+		c.parsed[key] = f
 	}
 
 	if !fits {

@@ -3,11 +3,13 @@ package checkout
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path"
+	"weak"
 
 	"k8s.io/utils/lru"
 
@@ -19,13 +21,16 @@ import (
 const DefaultClustersFile = "clusters.yaml"
 
 // parsedClusters caches clusters files by path and content, because a walk through history reads the same few again
-// for each commit and add-on.
+// for each commit and add-on. Its values are weak pointers, because a file of 20 kB can take 40 MB.
 var parsedClusters = lru.New(16)
 
 // parsedTemplates does the same for the definitions of at most maxCachedTemplate bytes.
 var parsedTemplates = lru.New(64)
 
 const maxCachedTemplate = 8 << 10
+
+// maxInserted limits the bytes that a cluster's variables add to all definitions, beyond ordinaryDefinition for each.
+const maxInserted = 8 << 20
 
 // Scope says for which cluster definitions are resolved. Cluster is empty if none is named.
 type Scope struct {
@@ -58,13 +63,14 @@ func ReadClusters(files fs.FS, file string) *definition.Clusters {
 		return &definition.Clusters{File: file, Err: fmt.Errorf("%s: %w", file, err)}
 	}
 
-	key := [2]string{file, string(text)}
+	key := fmt.Sprintf("%s %x", file, sha256.Sum256(text))
 	cached, _ := parsedClusters.Get(key)
+	pointer, _ := cached.(weak.Pointer[definition.Clusters])
 
-	all, found := cached.(*definition.Clusters)
-	if !found {
+	all := pointer.Value()
+	if all == nil {
 		all = definition.ParseClusters(file, text)
-		parsedClusters.Add(key, all)
+		parsedClusters.Add(key, weak.Make(all))
 	}
 
 	return all
@@ -134,16 +140,30 @@ func (s Scope) CheckLists(files fs.FS, f *File, existing *addons.AddonSpec) erro
 	return f.Template.CheckLists(s.Clusters(files), s.Cluster, existing)
 }
 
-// Resolved returns a copy of c with each definition replaced by the result of resolve, such as File.In.
-func (c *Checkout) Resolved(resolve func(*File) File) *Checkout {
+// Resolved returns a copy of c with each definition replaced by the result of resolve, such as File.In. A
+// definition into which the named cluster's variables would insert too much becomes invalid instead.
+func (c *Checkout) Resolved(all *definition.Clusters, cluster string, resolve func(*File) File) *Checkout {
 	out := *c
 	out.Files = nil
 	out.Unselected = nil
 	out.byPath = map[string]int{}
 	out.byName = map[string][]int{}
 
+	left := maxInserted
+
 	for _, f := range c.Definitions() {
-		out.include(resolve(&f))
+		// Measure first, because resolving a large definition is slow.
+		inserted := max(f.Template.InsertedBytes(all, cluster)-ordinaryDefinition, 0)
+
+		if inserted <= left {
+			left -= inserted
+			f = resolve(&f)
+		} else {
+			f.Definition = nil
+			f.Err = fmt.Errorf("%s: its variables exceed the limit of %d MiB, together with those of the definitions before it", f.Path, maxInserted>>20)
+		}
+
+		out.include(f)
 	}
 
 	return &out

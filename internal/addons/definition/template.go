@@ -110,6 +110,27 @@ func (t *Template) VariablesRead(c *Cluster) (names []string) {
 	return names
 }
 
+// InsertedBytes estimates how much the named cluster's variables add to the definition. It stops counting at the limit
+// of one definition. t may be nil.
+func (t *Template) InsertedBytes(all *Clusters, cluster string) (size int) {
+	if t == nil || !t.NeedsCluster() {
+		return 0
+	}
+
+	c, err := t.target(all, cluster)
+	if err != nil {
+		return 0
+	}
+
+	for _, name := range t.VariablesRead(c) {
+		if size < maxBytes {
+			size += len(c.Text(name))
+		}
+	}
+
+	return min(size, maxBytes)
+}
+
 // Hides reports whether an override keeps the named cluster from getting a change that t makes to an earlier version.
 // `was` and `is` are the clusters files of the two versions.
 func (t *Template) Hides(before *Template, was, is *Clusters, cluster string) bool {

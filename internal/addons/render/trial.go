@@ -113,14 +113,14 @@ func try(ctx context.Context, j trialJob, texts ...NamedText) error {
 }
 
 func parseYAML(_ context.Context, texts [][]byte, _ noAsk) (*int, error) {
-	if i, err := fileutil.LargeYAML.CheckAll(texts); err != nil {
+	if i, err := fileutil.ValuesYAML.CheckAll(texts); err != nil {
 		return &i, fetch.Permanent("%w", err)
 	}
 
 	// That check stops at a syntax error, whereas Helm 4 splits a text by its lines, and goes on to the next document.
 	var checked []fileutil.CheckedYAML
 
-	budget := fileutil.LargeYAML.Budget()
+	budget := fileutil.ValuesYAML.Budget()
 
 	for i, text := range texts {
 		documents, _ := ValuesDocuments(text, true)

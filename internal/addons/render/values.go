@@ -29,7 +29,7 @@ func Values(text []byte) (map[string]any, error) {
 		d.UseNumber()
 		return d
 	}
-	if err := fileutil.LargeYAML.Unmarshal(text, &values, useNumber); err != nil {
+	if err := fileutil.ValuesYAML.Unmarshal(text, &values, useNumber); err != nil {
 		return nil, fmt.Errorf("parse values: %w", err)
 	}
 	for k, v := range values {
@@ -45,7 +45,7 @@ func Values(text []byte) (map[string]any, error) {
 // HelmValues parses values as Helm does with its flag --values: all numbers are floats.
 func HelmValues(text []byte) (map[string]any, error) {
 	values := map[string]any{}
-	if err := fileutil.LargeYAML.Unmarshal(text, &values); err != nil {
+	if err := fileutil.ValuesYAML.Unmarshal(text, &values); err != nil {
 		return nil, fmt.Errorf("parse values: %w", err)
 	}
 	return values, nil

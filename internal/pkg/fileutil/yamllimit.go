@@ -35,7 +35,12 @@ type YAMLLimit struct {
 var (
 	// ConfigYAML is for a file that a person writes.
 	ConfigYAML = YAMLLimit{bytes: 16 << 20, values: 500_000}
-	// LargeYAML is for manifests, chart values and a chart repository's index.
+	// DefinitionsYAML is for the large definitions of one commit together. They remain in memory, at about 700 bytes for
+	// each value.
+	DefinitionsYAML = YAMLLimit{bytes: 16 << 20, values: 200_000}
+	// ValuesYAML is for a chart's values. A render parses them several times, at about 15 µs of CPU for each value.
+	ValuesYAML = YAMLLimit{bytes: 64 << 20, values: 500_000}
+	// LargeYAML is for manifests and a chart repository's index.
 	LargeYAML = YAMLLimit{bytes: 64 << 20, values: 2_000_000}
 	// DumpYAML is for a file that kubectl or Helm has saved on the user's own machine.
 	DumpYAML = YAMLLimit{bytes: 512 << 20, values: 20_000_000}

@@ -36,6 +36,8 @@ const (
 	maxSplitBytes = 32 << 10
 	// A longer value cannot be guessed from its digest.
 	maxGuessableBytes = 200
+	// A map or list with a longer name is one input, because each of its fields would have a copy of the name.
+	maxNameBytes = 1 << 10
 	// maxPaths bounds the paths that are tried for one add-on.
 	maxPaths = 50_000
 )
@@ -136,9 +138,9 @@ func (d *digester) sourceFiles(spec *addons.AddonSpec) {
 	}
 
 	// A render refuses values files that exceed the limit together, so none of them is worth decoding.
-	trial := fileutil.LargeYAML.Budget()
+	trial := fileutil.ValuesYAML.Budget()
 	exceeds := func(name string) bool { return errors.Is(trial.Read(read(name)).Err, fileutil.ErrYAMLLimit) }
-	tooLarge := len(spec.ValuesFiles) > 1 && slices.ContainsFunc(spec.ValuesFiles, exceeds)
+	tooLarge := slices.ContainsFunc(spec.ValuesFiles, exceeds)
 
 	for _, name := range spec.ValuesFiles {
 		if tooLarge {
@@ -349,6 +351,11 @@ func (d *digester) parse(data []byte) (documents []any) {
 // leaves calls visit with the name of each scalar in a document. The elements of a list are not named by position
 // if that can be avoided, so that an element that only one cluster has does not rename the others.
 func leaves(name string, node any, visit func(name string, value any)) {
+	if len(name) > maxNameBytes {
+		visit(name, node)
+		return
+	}
+
 	switch node := node.(type) {
 	case map[string]any:
 		if len(node) == 0 {
