@@ -123,6 +123,7 @@ func FuzzValues(f *testing.F) {
 	for _, seed := range []string{"a: 1000000\n", "global: {a: null}\nchild: [1]\ntags: 1\n", "child: {enabled: x, color: {a: 1}}\ntwin: null\n", "? [a]\n: b\n", "a: &x [*x]\n"} {
 		f.Add([]byte(seed))
 	}
+
 	source, err := render.Directory(chartDir("parent"))
 	if err != nil {
 		f.Fatal(err)

@@ -15,6 +15,7 @@ import (
 // renderChart renders a chart in testdata. change, if not nil, modifies the request first.
 func renderChart(t testing.TB, chart string, change func(*render.Request)) (*render.Result, error) {
 	t.Helper()
+
 	source, err := render.Directory(chartDir(chart))
 	if err != nil {
 		t.Fatal(err)
