@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"slices"
 	"sync"
 	"testing"
 
