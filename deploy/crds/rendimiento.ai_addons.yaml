@@ -731,7 +731,8 @@ spec:
                   the chart's values.schema.json.
                 type: boolean
               source:
-                description: source is the chart, the git folder, or both.
+                description: source is the chart, the git folder, or both; or the
+                  OCI artifact.
                 properties:
                   git:
                     description: |-
@@ -935,10 +936,87 @@ spec:
                         && (self.provider == ''aws'' ? self.repo.matches(''^oci://[0-9]{12}[.]dkr[.-]ecr[^/]*[.](amazonaws[.](com([.]cn)?|eu)|(c2s|csp[.]hci)[.]ic[.]gov|sc2s[.]sgov[.]gov|cloud[.]adc-e[.]uk|on[.]aws|on[.]amazonwebservices[.]com[.]cn)(/|$)'')
                         : self.provider == ''gcp'' ? self.repo.matches(''^oci://(([a-z]+[.])?gcr[.]io|[^/]+-docker[.]pkg[.]dev)(/|$)'')
                         : self.repo.matches(''^oci://[^/]+[.]azurecr[.](io|cn|us)(/|$)''))'
+                  oci:
+                    description: oci is a folder in an OCI artifact, such as one from
+                      flux push artifact. It is built as a git folder is.
+                    properties:
+                      credentialsSecretRef:
+                        description: credentialsSecretRef names a Secret with the
+                          same keys as that of source.helm.credentialsSecretRef.
+                        properties:
+                          name:
+                            description: name is the name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      digest:
+                        description: digest is the digest of the artifact's manifest.
+                        maxLength: 71
+                        pattern: ^(sha256:[0-9a-f]{64})?$
+                        type: string
+                      mediaType:
+                        description: |-
+                          mediaType selects the first layer of that media type. It is required if the artifact has several layers. The
+                          layer must be a tar archive compressed with gzip.
+                        maxLength: 255
+                        type: string
+                      path:
+                        description: path is a folder with a kustomization, a Helm
+                          chart or plain YAML files. Defaults to the artifact's root.
+                        maxLength: 1024
+                        type: string
+                      provider:
+                        description: provider logs in with the worker's workload identity,
+                          as source.helm.provider does.
+                        enum:
+                        - aws
+                        - gcp
+                        - azure
+                        type: string
+                      repo:
+                        description: |-
+                          repo is the URL of the artifact's repository, without a tag or digest, such as
+                          oci://registry.example.com/manifests/podinfo.
+                        maxLength: 2048
+                        pattern: ^oci://[^/@?#\s]+(/[a-z0-9][a-z0-9._-]*)+$
+                        type: string
+                      semver:
+                        description: |-
+                          semver is a range such as 6.x or ">=1.2 <2". It selects the newest tag that matches, which status.resolved
+                          reports.
+                        maxLength: 253
+                        pattern: ^[-0-9A-Za-z._+*^~<>=!|, ]*$
+                        type: string
+                      tag:
+                        description: tag is the artifact's tag. It is never read as
+                          a range. Defaults to latest.
+                        maxLength: 128
+                        pattern: ^([A-Za-z0-9_][A-Za-z0-9._-]*)?$
+                        type: string
+                    required:
+                    - repo
+                    type: object
+                    x-kubernetes-validations:
+                    - message: source.oci.path must be relative to the artifact's
+                        root, without .. segments
+                      rule: '!has(self.path) || !self.path.matches(''^/|(^|/)[.][.](/|$)'')'
+                    - message: set only one of provider and credentialsSecretRef
+                      rule: '!has(self.provider) || !has(self.credentialsSecretRef)'
+                    - message: provider requires an oci:// repo in a registry of that
+                        cloud
+                      rule: '!has(self.provider) || self.repo.matches(''^oci://[a-z0-9.-]+(/|$)'')
+                        && (self.provider == ''aws'' ? self.repo.matches(''^oci://[0-9]{12}[.]dkr[.-]ecr[^/]*[.](amazonaws[.](com([.]cn)?|eu)|(c2s|csp[.]hci)[.]ic[.]gov|sc2s[.]sgov[.]gov|cloud[.]adc-e[.]uk|on[.]aws|on[.]amazonwebservices[.]com[.]cn)(/|$)'')
+                        : self.provider == ''gcp'' ? self.repo.matches(''^oci://(([a-z]+[.])?gcr[.]io|[^/]+-docker[.]pkg[.]dev)(/|$)'')
+                        : self.repo.matches(''^oci://[^/]+[.]azurecr[.](io|cn|us)(/|$)''))'
                 type: object
                 x-kubernetes-validations:
-                - message: set source.helm, source.git or both
-                  rule: has(self.helm) || has(self.git)
+                - message: set source.helm, source.git or both, or set source.oci
+                  rule: has(self.helm) || has(self.git) || has(self.oci)
+                - message: source.oci cannot be combined with source.helm or source.git
+                  rule: '!has(self.oci) || !has(self.helm) && !has(self.git)'
                 - message: source.git.path is required without source.helm
                   rule: has(self.helm) || !has(self.git) || has(self.git.path)
                 - message: with source.helm, name the folder of manifests in source.git.path
@@ -1037,13 +1115,13 @@ spec:
               values:
                 description: |-
                   values are chart values as YAML text. Use valuesFrom for secrets. Values require a chart: either
-                  source.helm, or a git folder that contains a Chart.yaml.
+                  source.helm, or a folder that contains a Chart.yaml.
                 maxLength: 524288
                 type: string
               valuesFiles:
                 description: |-
-                  valuesFiles are values files in source.git, relative to the top of the repository. With the
-                  prefix "chart:", a file is read from the chart. Later files override earlier ones, and
+                  valuesFiles are values files in source.git or source.oci, relative to the top of the repository or artifact.
+                  With the prefix "chart:", a file is read from the chart. Later files override earlier ones, and
                   valuesFrom and values override them all.
                 items:
                   maxLength: 1024

@@ -598,8 +598,8 @@ spec:
                       description: addon is the add-on's name.
                       type: string
                     field:
-                      description: field is helm.chart, helm.version, git.path or
-                        git.revision.
+                      description: field is helm.chart, helm.version, git.path, git.revision,
+                        oci.tag, oci.semver or oci.digest.
                       type: string
                     value:
                       description: value is the field's value in this cluster.

@@ -94,11 +94,11 @@ type AddonSpec struct {
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	// +required
 	Namespace string `json:"namespace"`
-	// source is the chart, the git folder, or both.
+	// source is the chart, the git folder, or both; or the OCI artifact.
 	// +required
 	Source AddonSource `json:"source"`
 	// values are chart values as YAML text. Use valuesFrom for secrets. Values require a chart: either
-	// source.helm, or a git folder that contains a Chart.yaml.
+	// source.helm, or a folder that contains a Chart.yaml.
 	// +kubebuilder:validation:MaxLength=524288
 	// +optional
 	Values string `json:"values,omitempty"`
@@ -108,8 +108,8 @@ type AddonSpec struct {
 	// +listType=atomic
 	// +optional
 	ValuesFrom []ValuesSource `json:"valuesFrom,omitempty"`
-	// valuesFiles are values files in source.git, relative to the top of the repository. With the
-	// prefix "chart:", a file is read from the chart. Later files override earlier ones, and
+	// valuesFiles are values files in source.git or source.oci, relative to the top of the repository or artifact.
+	// With the prefix "chart:", a file is read from the chart. Later files override earlier ones, and
 	// valuesFrom and values override them all.
 	// +kubebuilder:validation:MaxItems=32
 	// +kubebuilder:validation:items:MinLength=1

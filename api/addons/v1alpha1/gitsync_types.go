@@ -268,7 +268,7 @@ type InvalidFile struct {
 type Pin struct {
 	// addon is the add-on's name.
 	Addon string `json:"addon"`
-	// field is helm.chart, helm.version, git.path or git.revision.
+	// field is helm.chart, helm.version, git.path, git.revision, oci.tag, oci.semver or oci.digest.
 	Field string `json:"field"`
 	// value is the field's value in this cluster.
 	Value string `json:"value"`

@@ -55,11 +55,11 @@ func (p RegistryProvider) Check(repo string) error {
 	return nil
 }
 
-// IdentityLogins returns the repositories that the source logs in to with a workload identity: that of source.helm,
-// and those of the dependencies.
+// IdentityLogins returns the repositories that the source logs in to with a workload identity: that of source.helm
+// or source.oci, and those of the dependencies.
 func (s *AddonSource) IdentityLogins() (all []ChartCredentials) {
-	if s.Helm != nil && s.Helm.Provider != "" {
-		all = append(all, ChartCredentials{Repo: s.Helm.Repo, Provider: s.Helm.Provider})
+	if from, ok := s.Registry(); ok && from.Provider != "" {
+		all = append(all, ChartCredentials{Repo: from.Repo, Provider: from.Provider})
 	}
 
 	if s.Git == nil || s.Git.Dependencies == nil {

@@ -9,9 +9,10 @@ const AnnotationPruneWaitsFor = "rendimiento.ai/prune-waits-for"
 // GitSync has since updated the Addon to later commits, which it does when it cannot tell what the folder renders.
 const AnnotationUnchangedSince = "rendimiento.ai/unchanged-since"
 
-// AddonSource is a Helm chart, a git folder, or both.
+// AddonSource is a Helm chart, a git folder, or both; or a folder in an OCI artifact.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.helm) || has(self.git)",message="set source.helm, source.git or both"
+// +kubebuilder:validation:XValidation:rule="has(self.helm) || has(self.git) || has(self.oci)",message="set source.helm, source.git or both, or set source.oci"
+// +kubebuilder:validation:XValidation:rule="!has(self.oci) || !has(self.helm) && !has(self.git)",message="source.oci cannot be combined with source.helm or source.git"
 // +kubebuilder:validation:XValidation:rule="has(self.helm) || !has(self.git) || has(self.git.path)",message="source.git.path is required without source.helm"
 // +kubebuilder:validation:XValidation:rule="!has(self.helm) || !has(self.git) || !has(self.git.manifests)",message="with source.helm, name the folder of manifests in source.git.path"
 type AddonSource struct {
@@ -22,6 +23,9 @@ type AddonSource struct {
 	// manifests and the files in spec.valuesFiles.
 	// +optional
 	Git *GitSource `json:"git,omitempty"`
+	// oci is a folder in an OCI artifact, such as one from flux push artifact. It is built as a git folder is.
+	// +optional
+	OCI *OCISource `json:"oci,omitempty"`
 }
 
 // HelmSource is a chart in a Helm repository or an OCI registry.

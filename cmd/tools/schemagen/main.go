@@ -123,7 +123,7 @@ func definition(s *schema) *schema {
 	values := s.Properties["values"]
 	values.Type, values.Description = types{"object"}, "values are chart values. Use valuesFrom for secrets."
 	s.Required = []string{"name", "namespace"}
-	s.AnyOf = []*schema{{Required: []string{"helm"}}, {Required: []string{"git"}}}
+	s.AnyOf = []*schema{{Required: []string{"helm"}}, {Required: []string{"git"}}, {Required: []string{"oci"}}}
 	adapt(s)
 	return s
 }

@@ -18,7 +18,7 @@ var (
 	objectLine = regexp.MustCompile(`(?m)^apiVersion:`)
 	// requiredLines match the fields that every definition has. They work on the raw text, so they also match
 	// in a file that does not parse.
-	requiredLines = []*regexp.Regexp{nameLine, regexp.MustCompile(`(?m)^namespace:`), regexp.MustCompile(`(?m)^(helm|git):`)}
+	requiredLines = []*regexp.Regexp{nameLine, regexp.MustCompile(`(?m)^namespace:`), regexp.MustCompile(`(?m)^(helm|git|oci):`)}
 )
 
 // Unread is an add-on definition file that is in the repository, but that the GitSync does not read.
@@ -99,7 +99,7 @@ func (c *Checkout) walk(folder string, visit func(file string, e fs.DirEntry) er
 
 // definedBy returns the name of the add-on that a file defines, or "" for another kind of file, such as a
 // manifest or a chart's values. A file that resembles a definition counts as one even if it is invalid. Such a file
-// has two of name, namespace and helm or git, no apiVersion, and no "values" in its file name.
+// has two of name, namespace and a source, no apiVersion, and no "values" in its file name.
 func (c *Checkout) definedBy(file string, e fs.DirEntry) (string, error) {
 	g, err := c.cachedGuess(file, e)
 	switch base := strings.ToLower(e.Name()); {

@@ -41,13 +41,14 @@ func SetDefaults(spec *addons.AddonSpec) {
 	}
 }
 
-// content is the schema of a definition file. It has the fields of AddonSpec, with three differences: helm and git
-// are at the top level instead of under source; values is a map instead of YAML text; and the fields in
+// content is the schema of a definition file. It has the fields of AddonSpec, with three differences: helm, git
+// and oci are at the top level instead of under source; values is a map instead of YAML text; and the fields in
 // unsupportedFields are rejected.
 type content struct {
 	Name   string             `json:"name"`
 	Helm   *addons.HelmSource `json:"helm"`
 	Git    *addons.GitSource  `json:"git"`
+	OCI    *addons.OCISource  `json:"oci"`
 	Values json.RawMessage    `json:"values"`
 
 	addons.AddonSpec `json:",inline"`
@@ -56,7 +57,7 @@ type content struct {
 // unsupportedFields lists the fields that a definition must not have, each with the advice to show the user.
 var unsupportedFields = map[string]string{
 	"apiVersion":        "the file is not a Kubernetes manifest; write name and the fields of the Addon's spec at the top level",
-	"source":            "put helm or git at the top level",
+	"source":            "put helm, git or oci at the top level",
 	"plugin":            "config management plugins are not supported; commit the plugin's output",
 	"directory.jsonnet": "Jsonnet is not supported; commit its output",
 	"lists":             "put it in an override, where it says whether that override's lists append or replace",
@@ -94,7 +95,7 @@ func build(doc *document, found *problems) (d *Definition, err error) {
 		// The values files need a git source. An empty one means the repository that holds the definition.
 		c.Git = &addons.GitSource{}
 	}
-	c.Source = addons.AddonSource{Helm: c.Helm, Git: c.Git}
+	c.Source = addons.AddonSource{Helm: c.Helm, Git: c.Git, OCI: c.OCI}
 	// Quotes matter only if variables are substituted.
 	written := &yaml3.Node{}
 	if c.Substitute != nil {

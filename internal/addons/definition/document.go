@@ -30,7 +30,7 @@ type document struct {
 type format struct{ ifEmpty, ifSeveral string }
 
 var (
-	definitionFormat = format{ifEmpty: "a definition requires name, namespace, and helm or git", ifSeveral: "use one file per add-on"}
+	definitionFormat = format{ifEmpty: "a definition requires name, namespace, and helm, git or oci", ifSeveral: "use one file per add-on"}
 	clustersFormat   = format{ifEmpty: "it requires a list named clusters", ifSeveral: "list all clusters in one document"}
 )
 

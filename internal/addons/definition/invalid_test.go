@@ -22,7 +22,7 @@ func TestParseRejectsMalformedFiles(t *testing.T) {
 		"a value twice, spelled differently": {text: base + chart + "values:\n  yes: 1\n  true: 2\n", wantErr: `web.yaml:6: "true" is already set on line 5`},
 		"a field in the wrong case":          {text: base + chart + "Prune: true\n", wantErr: `web.yaml:4: unknown field "Prune"`},
 		"an Addon object":                    {text: "apiVersion: rendimiento.ai/v1alpha1\n" + base + chart, wantErr: `web.yaml:1: apiVersion is not allowed in a definition: the file is not a Kubernetes manifest; write name and the fields of the Addon's spec`},
-		"the source of an Addon":             {text: base + "source: {git: {path: web}}\n", wantErr: "web.yaml:3: source is not allowed in a definition: put helm or git at the top level"},
+		"the source of an Addon":             {text: base + "source: {git: {path: web}}\n", wantErr: "web.yaml:3: source is not allowed in a definition: put helm, git or oci at the top level"},
 		"an approval":                        {text: base + chart + "approve: 0123456789abcdef\n", wantErr: "web.yaml:4: approve is not allowed in a definition"},
 		"a sync request":                     {text: base + chart + "syncRequest: 1\n", wantErr: "web.yaml:4: syncRequest is not allowed in a definition"},
 		"a merged field":                     {text: base + "helm: &h {repo: 'https://charts.example.com', chart: web, version: 1.0.0}\ngit: {<<: *h, path: a}\n", wantErr: `unknown field "git.chart"`},

@@ -56,6 +56,10 @@ var patternAdvice = map[string]string{
 	"helm.digest":            "write sha256: and 64 hexadecimal digits",
 	"helm.versionMetadata":   "use letters, digits and dashes, separated by dots",
 	"git.revision":           "write a commit, a branch or a tag",
+	"oci.repo":               "write oci://HOST/PATH in lower case, without a user name, a tag or a digest",
+	"oci.tag":                "a tag may contain letters, digits, dots, dashes and underscores; put a range in oci.semver",
+	"oci.semver":             "write a range such as 6.x",
+	"oci.digest":             "write sha256: and 64 hexadecimal digits",
 	"jsonPointers":           "write a JSON pointer such as /spec/replicas",
 	"repo":                   "write a URL that begins with https://, http:// or oci://, without a user name or query",
 }
@@ -68,7 +72,7 @@ func (p *problems) checkLimits(d *Definition) error {
 		return fmt.Errorf("read the schema of definitions: %w", err)
 	}
 	values, _ := json.Marshal(d.Spec.Values) // cannot fail for a string
-	text, err := json.Marshal(content{d.Name, d.Spec.Source.Helm, d.Spec.Source.Git, values, d.Spec})
+	text, err := json.Marshal(content{Name: d.Name, Helm: d.Spec.Source.Helm, Git: d.Spec.Source.Git, OCI: d.Spec.Source.OCI, Values: values, AddonSpec: d.Spec})
 	if err != nil {
 		return err
 	}

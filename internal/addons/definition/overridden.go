@@ -2,7 +2,7 @@ package definition
 
 import "strings"
 
-// Overrides reports whether an override that selects the cluster sets a field of helm or git, such as helm.version.
+// Overrides reports whether an override that selects the cluster sets a field of helm, git or oci, such as helm.version.
 func (t *Template) Overrides(c *Cluster, field string) bool {
 	section, name, _ := strings.Cut(field, ".")
 

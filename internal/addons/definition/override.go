@@ -101,6 +101,14 @@ func (o override) apply(fields map[string]any) map[string]any {
 		fields = merge(fields, map[string]any{"helm": map[string]any{"digest": nil, "versionMetadata": nil}}, false)
 	}
 
+	// An inherited digest or range would take precedence over the override's choice of an artifact.
+	switch oci, _ := o.fields["oci"].(map[string]any); {
+	case oci["tag"] != nil:
+		fields = merge(fields, map[string]any{"oci": map[string]any{"digest": nil, "semver": nil}}, false)
+	case oci["semver"] != nil || oci["repo"] != nil:
+		fields = merge(fields, map[string]any{"oci": map[string]any{"digest": nil}}, false)
+	}
+
 	merged := merge(fields, o.fields, false)
 
 	// Under values, a null reaches Helm, where it removes a default of the chart.

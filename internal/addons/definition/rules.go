@@ -14,6 +14,8 @@ import (
 	"example.com/fairlead/internal/addons/window"
 )
 
+const missingSource = "set helm, git or both, or set oci"
+
 var (
 	helmRepoForm    = regexp.MustCompile(`^(https?|oci)://[^/]`)
 	gitRepoForm     = regexp.MustCompile(`^([A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+|(https?|ssh)://[^/].*|[A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+:.+|file:///.*|/.*)$`)
@@ -26,7 +28,7 @@ var (
 // otherwise fail only during a sync.
 func (p *problems) checkRules(d *Definition) {
 	spec := &d.Spec
-	p.source(spec.Source.Helm, spec.Source.Git)
+	p.source(spec.Source.Helm, spec.Source.Git, spec.Source.OCI)
 
 	if spec.ServiceAccountRef != nil && len(spec.Source.IdentityLogins()) > 0 {
 		p.add("serviceAccountRef", "an add-on with serviceAccountRef cannot use the worker's identity: replace provider with a Secret")
@@ -54,10 +56,15 @@ func (p *problems) checkRules(d *Definition) {
 	}
 }
 
-func (p *problems) source(helm *addons.HelmSource, git *addons.GitSource) {
+func (p *problems) source(helm *addons.HelmSource, git *addons.GitSource, oci *addons.OCISource) {
 	switch {
+	case oci != nil && (helm != nil || git != nil):
+		p.add("oci", "oci cannot be combined with helm or git: define an add-on for each")
+	case oci != nil:
+		p.login("oci", oci.Repo, oci.CredentialsSecretRef, oci.Provider)
+		p.repositoryPath("oci.path", oci.Path)
 	case helm == nil && git == nil:
-		p.add("git", "set helm, git or both")
+		p.add("git", missingSource)
 	case helm == nil && git.Path == "":
 		p.add("git.path", "git.path is missing")
 	case helm != nil && git != nil && git.Manifests != "":
@@ -77,11 +84,19 @@ func (p *problems) helm(s *addons.HelmSource) {
 		p.add("helm.repo", "helm.repo must be a URL that begins with https://, http:// or oci://")
 	case credentialsForm.MatchString(s.Repo):
 		p.add("helm.repo", "helm.repo must not contain a user name or password: put them in a Secret and name it in helm.credentialsSecretRef")
-	case s.Provider != "" && s.CredentialsSecretRef != nil:
-		p.add("helm.provider", "set only one of helm.provider and helm.credentialsSecretRef")
 	default:
-		p.provider("helm", s.Provider, s.Repo)
+		p.login("helm", s.Repo, s.CredentialsSecretRef, s.Provider)
 	}
+}
+
+// login checks the login of helm or oci.
+func (p *problems) login(field, repo string, secret *addons.SecretRef, provider addons.RegistryProvider) {
+	if provider != "" && secret != nil {
+		p.add(field+".provider", "set only one of %[1]s.provider and %[1]s.credentialsSecretRef", field)
+		return
+	}
+
+	p.provider(field, provider, repo)
 }
 
 // provider checks the login of the repository in the given field.

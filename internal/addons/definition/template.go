@@ -177,9 +177,11 @@ func (t *Template) parseTargets(found *problems) {
 	t.overrides = found.overrides(t.doc.node, t.fields[fieldOverrides])
 
 	// Another kind of file, such as a chart's values, may have a key named clusters too.
-	hasSource := func(o override) bool { return o.fields["helm"] != nil || o.fields["git"] != nil }
+	hasSource := func(o override) bool {
+		return o.fields["helm"] != nil || o.fields["git"] != nil || o.fields["oci"] != nil
+	}
 	if !hasSource(override{fields: t.fields}) && !slices.ContainsFunc(t.overrides, hasSource) {
-		found.addAt(t.doc.node, "set helm, git or both")
+		found.addAt(t.doc.node, missingSource)
 	}
 }
 
