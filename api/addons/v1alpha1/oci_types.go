@@ -53,6 +53,23 @@ type OCISource struct {
 // Reference returns the digest, range or tag that selects the artifact.
 func (s *OCISource) Reference() string { return cmp.Or(s.Digest, s.Semver, s.Tag, "latest") }
 
+// At returns a copy of s that selects the artifact of a revision. For any other revision, it selects what s does.
+func (s *OCISource) At(revision string) *OCISource {
+	_, digest := SplitArtifact(revision)
+
+	pinned := *s
+	pinned.Digest = cmp.Or(digest, s.Digest)
+
+	return &pinned
+}
+
+// MayMoveFrom reports whether s can have selected a revision, and can select another one without an edit.
+func (s *OCISource) MayMoveFrom(revision string) bool {
+	tag, _ := SplitArtifact(revision)
+
+	return tag != "" && s.Digest == "" && (s.Semver != "" || tag == s.Reference())
+}
+
 // ArtifactRevision returns the revision of a release from an artifact, as Flux writes it: 6.1.0@sha256:…, or the digest
 // alone if the tag is empty.
 func ArtifactRevision(tag, digest string) string { return strings.TrimPrefix(tag+"@"+digest, "@") }

@@ -1,6 +1,7 @@
 package v1alpha1
 
 import (
+	"cmp"
 	"path"
 	"strings"
 )
@@ -19,6 +20,9 @@ func (s *AddonSource) Folder() (dir string, hasFiles bool) {
 
 	return "", false
 }
+
+// Manifests returns the folder of manifests beside a chart in Folder, or "". Only source.git has one.
+func (s *AddonSource) Manifests() string { return cmp.Or(s.Git, &GitSource{}).Manifests }
 
 // Registry describes the repository that a chart or an artifact is downloaded from.
 //

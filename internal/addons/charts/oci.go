@@ -180,24 +180,38 @@ func (f *Fetcher) layer(ctx context.Context, s *session, ref *url.URL, pin strin
 
 // readManifest downloads the manifest of a tag and returns its descriptor and its chart layer.
 func (f *Fetcher) readManifest(ctx context.Context, repo *remote.Repository) (desc, layer ocispec.Descriptor, err error) {
-	desc, body, err := repo.Manifests().FetchReference(ctx, repo.Reference.Reference)
+	desc, text, err := downloadManifest(ctx, repo)
 	if err != nil {
-		return desc, layer, orPermanent(err)
+		return desc, layer, err
 	}
-	defer func() { _ = body.Close() }()
-	if desc.Size > maxManifest {
-		return desc, layer, fetch.Permanent("the manifest is larger than %d MiB", maxManifest>>20)
-	}
-	text, err := content.ReadAll(body, desc)
-	if err != nil {
-		return desc, layer, orPermanent(err)
-	}
+
 	var manifest ocispec.Manifest
 	if err := json.Unmarshal(text, &manifest); err != nil {
 		return desc, layer, fetch.Permanent("the manifest cannot be read: %w", err)
 	}
 	layer, err = f.archiveOf(manifest)
+
 	return desc, layer, err
+}
+
+// downloadManifest returns the manifest that repo refers to, verified against its digest.
+func downloadManifest(ctx context.Context, repo *remote.Repository) (ocispec.Descriptor, []byte, error) {
+	desc, body, err := repo.Manifests().FetchReference(ctx, repo.Reference.Reference)
+	if err != nil {
+		return desc, nil, orPermanent(err)
+	}
+	defer func() { _ = body.Close() }()
+
+	if desc.Size > maxManifest {
+		return desc, nil, fetch.Permanent("the manifest is larger than %d MiB", maxManifest>>20)
+	}
+
+	text, err := content.ReadAll(body, desc)
+	if err != nil {
+		return desc, nil, orPermanent(err)
+	}
+
+	return desc, text, nil
 }
 
 func (f *Fetcher) archiveOf(manifest ocispec.Manifest) (ocispec.Descriptor, error) {
@@ -207,15 +221,23 @@ func (f *Fetcher) archiveOf(manifest ocispec.Manifest) (ocispec.Descriptor, erro
 	i := slices.IndexFunc(manifest.Layers, func(d ocispec.Descriptor) bool {
 		return d.MediaType == chartLayer || d.MediaType == chartLayerLegacy
 	})
-	switch {
-	case i < 0:
+	if i < 0 {
 		return ocispec.Descriptor{}, fetch.Permanent("the manifest has no Helm chart layer")
-	case !sha256Digest.MatchString(manifest.Layers[i].Digest.String()):
-		return ocispec.Descriptor{}, fetch.Permanent("the digest of the archive is not a SHA-256")
-	case manifest.Layers[i].Size > f.Limits.ArchiveBytes:
-		return ocispec.Descriptor{}, fetch.Permanent("the archive is larger than %d MiB", f.Limits.ArchiveBytes>>20)
 	}
-	return manifest.Layers[i], nil
+
+	return manifest.Layers[i], f.checkLayer(manifest.Layers[i])
+}
+
+// checkLayer refuses a layer that the cache cannot store.
+func (f *Fetcher) checkLayer(layer ocispec.Descriptor) error {
+	switch {
+	case !sha256Digest.MatchString(layer.Digest.String()):
+		return fetch.Permanent("the digest of the archive is not a SHA-256")
+	case layer.Size > f.Limits.ArchiveBytes:
+		return fetch.Permanent("the archive is larger than %d MiB", f.Limits.ArchiveBytes>>20)
+	}
+
+	return nil
 }
 
 func (f *Fetcher) blob(ctx context.Context, s *session, ref *url.URL, digest string) (io.ReadCloser, error) {

@@ -72,6 +72,7 @@ func (p *problems) checkLimits(d *Definition) error {
 		return fmt.Errorf("read the schema of definitions: %w", err)
 	}
 	values, _ := json.Marshal(d.Spec.Values) // cannot fail for a string
+
 	text, err := json.Marshal(content{Name: d.Name, Helm: d.Spec.Source.Helm, Git: d.Spec.Source.Git, OCI: d.Spec.Source.OCI, Values: values, AddonSpec: d.Spec})
 	if err != nil {
 		return err

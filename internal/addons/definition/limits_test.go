@@ -85,7 +85,8 @@ func vary(field string, s props, yield func(field string, value any)) {
 				if name == "configMapRef" {
 					delete(object, "secretRef")
 				}
-				if name == "git" {
+
+				if name == "git" || name == "oci" {
 					delete(object, "helm")
 				}
 				object[name] = value
@@ -143,6 +144,8 @@ func valid(field string, s props) any {
 		return 1
 	case s.Enum != nil:
 		return strings.Trim(string(s.Enum[0].Raw), `"`)
+	case field == "oci.repo":
+		return "oci://example.com/a"
 	}
 	if text, special := map[string]string{
 		"repo": "https://example.com/a", "jsonPointers": "/a", "cron": "0 0 * * *", "duration": "1h", "timeout": "1h", "timeZone": "UTC",

@@ -85,6 +85,26 @@ func TestParseRejectsWhatTheCRDRejects(t *testing.T) {
 			object:  dependency(addons.ChartCredentials{Repo: "oci://gcr.io", Provider: "gcp", SecretRef: addons.SecretRef{Name: "a"}}),
 			wantErr: "set exactly one of git.dependencies.credentials[0].secretRef.name and", serverErr: "set exactly one of secretRef and provider",
 		},
+		"an artifact beside a chart": {
+			text: base + chart + "oci: {repo: 'oci://r.example.com/web'}\n", object: func(a *addons.Addon) { a.Spec.Source.OCI = &addons.OCISource{Repo: "oci://r.example.com/web"} },
+			wantErr: "web.yaml:4: oci cannot be combined with helm or git", serverErr: "source.oci cannot be combined",
+		},
+		"a tag in the artifact's URL": {
+			text: base + "oci: {repo: 'oci://r.example.com/web:1'}\n", object: artifact(addons.OCISource{Repo: "oci://r.example.com/web:1"}),
+			wantErr: "oci.repo is invalid: write oci://HOST/PATH",
+		},
+		"a range as the artifact's tag": {
+			text: base + "oci: {repo: 'oci://r.example.com/web', tag: ^6}\n", object: artifact(addons.OCISource{Repo: "oci://r.example.com/web", Tag: "^6"}),
+			wantErr: "put a range in oci.semver",
+		},
+		"a path out of the artifact": {
+			text: base + "oci: {repo: 'oci://r.example.com/web', path: ../a}\n", object: artifact(addons.OCISource{Repo: "oci://r.example.com/web", Path: "../a"}),
+			wantErr: "oci.path must not leave", serverErr: "source.oci.path must be relative",
+		},
+		"a provider for an artifact elsewhere": {
+			text: base + "oci: {repo: 'oci://r.example.com/web', provider: aws}\n", object: artifact(addons.OCISource{Repo: "oci://r.example.com/web", Provider: "aws"}),
+			wantErr: "oci.provider: provider aws requires a registry of that cloud", serverErr: "registry of that cloud",
+		},
 		"values that are too long":    {text: base + chart + "values: {a: " + long(512<<10) + "}\n", object: func(a *addons.Addon) { a.Spec.Values = "a: " + long(512<<10) }, wantErr: "web.yaml:4: values has 524292 characters; the limit is 524288"},
 		"valuesFrom without a source": {text: base + chart + "valuesFrom: [{}]\n", object: func(a *addons.Addon) { a.Spec.ValuesFrom = []addons.ValuesSource{{}} }, wantErr: "set exactly one of secretRef and configMapRef in each of valuesFrom", serverErr: "set exactly one of secretRef and configMapRef in each of valuesFrom"},
 		"too many valuesFrom": {text: base + chart + "valuesFrom: [" + strings.Repeat("{secretRef: {name: a}},", 17) + "]\n", object: func(a *addons.Addon) {
@@ -122,6 +142,10 @@ func TestParseRejectsWhatTheCRDRejects(t *testing.T) {
 			}
 		})
 	}
+}
+
+func artifact(from addons.OCISource) func(*addons.Addon) {
+	return func(a *addons.Addon) { a.Spec.Source = addons.AddonSource{OCI: &from} }
 }
 
 func dependency(login addons.ChartCredentials) func(*addons.Addon) {

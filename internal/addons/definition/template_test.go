@@ -50,7 +50,12 @@ func TestAResolvedDefinitionEqualsAnOrdinaryOne(t *testing.T) {
 
 	digest := head + "helm: {repo: 'https://charts.example', chart: ingress, version: 1.1.0, versionMetadata: b1, digest: 'sha256:" + strings.Repeat("a", 64) + "'}\n"
 
+	artifact := func(fields string) string { return head + "oci: {repo: 'oci://r.example/ingress', " + fields + "}\n" }
+	overridden := artifact("semver: 1.x, digest: 'sha256:"+strings.Repeat("a", 64)+"'") + "clusters: all\noverrides: [{clusters: [prod-us], oci: "
+
 	for name, test := range map[string]struct{ text, want string }{
+		"a tag drops the range":       {overridden + "{tag: stable}}]", artifact("tag: stable")},
+		"a range drops the digest":    {overridden + "{semver: 2.x}}]", artifact("semver: 2.x")},
 		"a placeholder in a text":     {all + `values: {host: "shop.${{ cluster.domain }}:${{cluster.replicas}}"}`, ingress + "values: {host: 'shop.us.example:3'}"},
 		"a whole value has its type":  {all + `values: {a: "${{ cluster.replicas }}", b: ["${{ cluster.resolvers }}"], c: "${{ cluster.zip }}"}`, ingress + "values: {a: 3, b: [[10.1.0.2, 10.1.0.3]], c: '0123'}"},
 		"elsewhere it is a string":    {all + `substitute: {values: {N_: "${{ cluster.replicas }}"}}` + "\ntitle: ${{ cluster.name }}", ingress + "substitute: {values: {N_: '3'}}\ntitle: prod-us"},

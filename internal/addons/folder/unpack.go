@@ -1,0 +1,81 @@
+package folder
+
+import (
+	"archive/tar"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"testing/fstest"
+)
+
+// maxTarBytes bounds a decompressed archive. It has room for the headers and padding of maxReads files, and stops an
+// archive that consists of endless folders or long names.
+const maxTarBytes = 2 * maxBytes
+
+var errUnpackedSize = fmt.Errorf("it exceeds the limit of %d MiB when unpacked; split it", maxBytes>>20)
+
+// Unpack reads a tar archive that is compressed with gzip into memory. All its files together must be within the limits of
+// one render. It refuses links, special files and paths that leave the archive.
+func Unpack(archive io.Reader) (fs.FS, error) {
+	decompressed, err := gzip.NewReader(archive)
+	if err != nil {
+		return nil, fmt.Errorf("it is not compressed with gzip: %w", err)
+	}
+
+	limited := &io.LimitedReader{R: decompressed, N: maxTarBytes}
+	files, err := readTar(tar.NewReader(limited))
+
+	// If the limit falls between two entries, the archive seems to end there without an error.
+	if limited.N == 0 {
+		return nil, errUnpackedSize
+	}
+
+	return files, err
+}
+
+func readTar(archive *tar.Reader) (fs.FS, error) {
+	files := fstest.MapFS{}
+
+	var used usage
+
+	for {
+		header, err := archive.Next()
+		if errors.Is(err, io.EOF) {
+			return files, nil
+		}
+
+		if err != nil {
+			return nil, fmt.Errorf("it is not a tar archive: %w", err)
+		}
+
+		name := path.Clean(header.Name)
+
+		switch {
+		case header.Typeflag == tar.TypeXGlobalHeader: // git archive records its commit there
+			continue
+		case !fs.ValidPath(name):
+			return nil, fmt.Errorf("the path %.200q leads outside of it", header.Name)
+		case header.Typeflag == tar.TypeDir:
+			files[name] = &fstest.MapFile{Mode: fs.ModeDir}
+			continue
+		case header.Typeflag != tar.TypeReg:
+			return nil, fmt.Errorf("%.200q is a link or a special file; replace it with a regular file", header.Name)
+		case used.reads == maxReads:
+			return nil, fmt.Errorf("it exceeds the limit of %d files; split it", maxReads)
+		case header.Size > int64(maxBytes-used.bytes):
+			return nil, errUnpackedSize
+		}
+
+		data := make([]byte, header.Size)
+		if _, err := io.ReadFull(archive, data); err != nil {
+			return nil, fmt.Errorf("read %.200q: %w", header.Name, err)
+		}
+
+		files[name] = &fstest.MapFile{Data: data}
+		used.reads++
+		used.bytes += len(data)
+	}
+}
