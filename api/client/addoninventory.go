@@ -13,7 +13,7 @@ type ChartVersions struct {
 	Chart string `json:"chart"`
 	// Running is empty if the chart is not installed.
 	Running string `json:"running"`
-	// Wanted is source.helm.version, and InRange is the newest version that it allows.
+	// Wanted is source.helm.version or source.oci.semver, and InRange is the newest version that it allows.
 	Wanted  string `json:"wanted"`
 	InRange string `json:"inRange"`
 	// Latest is the newest version overall. It is a pre-release only if the add-on already uses pre-releases, or
@@ -44,7 +44,7 @@ type Image struct {
 	Hook      bool   `json:"hook,omitempty"`
 }
 
-// ChartVersions queries the repository of each add-on that has source.helm. The result is sorted by add-on.
+// ChartVersions queries the repository of each add-on that has source.helm or source.oci.semver. The result is sorted by add-on.
 func (c *Client) ChartVersions(ctx context.Context) ([]ChartVersions, error) {
 	var list struct {
 		Charts []ChartVersions `json:"charts"`

@@ -814,7 +814,7 @@ paths:
       summary: Query the chart repositories of the add-ons for newer versions. Takes up to 25 seconds.
       responses:
         "200":
-          description: An entry for each add-on that has source.helm.
+          description: An entry for each add-on that has source.helm or source.oci.semver.
           content:
             application/json: {schema: {type: object, required: [charts], properties: {charts: {type: array, items: {$ref: "#/components/schemas/ChartVersions"}}}}}
         default: {$ref: "#/components/responses/Problem"}
@@ -2185,7 +2185,7 @@ components:
         addon: {type: string}
         chart: {type: string}
         running: {type: string, description: Empty if the chart is not installed.}
-        wanted: {type: string, description: source.helm.version.}
+        wanted: {type: string, description: source.helm.version or source.oci.semver.}
         inRange: {type: string, description: The newest version that wanted allows.}
         latest: {type: string, description: The newest version overall.}
         outdated: {type: boolean, description: latest is newer than running.}

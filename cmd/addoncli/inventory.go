@@ -18,8 +18,8 @@ func (c commands) outdated() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "outdated",
 		Short: "List add-ons whose chart has a newer version",
-		Long: `Lists the add-ons whose source.helm has a newer version than the running one. IN RANGE is the newest
-version that source.helm.version allows, and LATEST is the newest overall. The server queries the
+		Long: `Lists the add-ons whose chart or OCI artifact has a newer version than the running one. IN RANGE is the newest
+version that source.helm.version or source.oci.semver allows, and LATEST is the newest overall. The server queries the
 repositories with each add-on's credentials. If one cannot be read, the command lists the others and fails.`,
 		Example: `  fairlead addon outdated
   fairlead addon outdated --all -o json`,

@@ -26,9 +26,11 @@ import (
 func TestReleases(t *testing.T) {
 	o := startReleases(newEnv(t))
 
-	// The first two break their add-on's source, for which the prunes of concurrent scenarios would wait. The import
+	// The first three break their add-on's source, for which the prunes of concurrent scenarios would wait. The import
 	// adds CRDs.
-	o.playAlone(map[string]func(operator){"commit-statuses": reportsOnCommits, "rollback": rollsBackWithoutSource, "import": importsRunningApps})
+	o.playAlone(map[string]func(operator){
+		"artifact": deploysArtifacts, "commit-statuses": reportsOnCommits, "rollback": rollsBackWithoutSource, "import": importsRunningApps,
+	})
 
 	// Their sweeps would hide a missed change in a concurrent scenario.
 	o.playAlone(map[string]func(operator){"skipped": finishesRollbackDespiteManualSync, "skipped-status": clearsRestoredRollback})

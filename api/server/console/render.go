@@ -48,7 +48,7 @@ type page struct {
 
 var (
 	commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
-	longHash = regexp.MustCompile(`\b(?:([0-9a-f]{7})[0-9a-f]{33}|([0-9a-v]{12})[0-9a-v]{40})\b`)
+	longHash = regexp.MustCompile(`\b(?:([0-9a-f]{7})[0-9a-f]{33}|([0-9a-v]{12})[0-9a-v]{40}|(sha256:[0-9a-f]{7})[0-9a-f]{57})\b`)
 )
 
 // Mark returns the attributes that mark an input as wrong, if it is.
@@ -169,8 +169,8 @@ func commitRef(id, author, subject, page string) client.CommitRef {
 	return client.CommitRef{ID: id, Author: author, Subject: subject, URL: page}
 }
 
-// short abbreviates the commit IDs and plan hashes in a text.
-func short(s string) string { return longHash.ReplaceAllString(s, "$1$2") }
+// short abbreviates the commit IDs, digests and plan hashes in a text.
+func short(s string) string { return longHash.ReplaceAllString(s, "$1$2$3") }
 
 // maxPodFailure is about three lines of a table's cell, in bytes.
 const maxPodFailure = 180

@@ -85,7 +85,8 @@ func (pv *Previewer) rejected(a *addons.Addon, rendered source.Rendered) bool {
 // replacesRejectedChart reports whether the rollback undid a new chart version, and the version range has since
 // resolved to another one.
 func replacesRejectedChart(s *addons.AddonStatus, target addons.ReleaseRecord, rendered source.Rendered) bool {
-	if rendered.Revision == rendered.Version { // a commit, which also changes with other add-ons' files
+	// A commit or an artifact also changes with other add-ons' files.
+	if _, digest := addons.SplitArtifact(rendered.Revision); digest != "" || rendered.Revision == rendered.Version {
 		return false
 	}
 	if !s.Rollback.Automatic && rendered.Revision == s.Revision { // the version that is held already

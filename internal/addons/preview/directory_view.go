@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -18,7 +16,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/git/giturl"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/plan"
 	"example.com/fairlead/internal/addons/source"
@@ -400,28 +397,3 @@ func statusCurrent(b *addons.Addon) bool {
 }
 
 func hasPendingPlan(b *addons.Addon) bool { return b.Status.Sets != nil && b.Status.Sets.Plan != "" }
-
-// sameBranch reports whether one commit could change both add-ons.
-func sameBranch(a, b *addons.Addon) bool {
-	x, y := a.Spec.Source.Git, b.Spec.Source.Git
-	if x == nil || y == nil || repository(x) != repository(y) {
-		return false
-	}
-	p, q := branch(x), branch(y)
-	return p == q || p == "" || q == "" // HEAD may be any branch
-}
-
-// repository returns the last element of the repository's path, which is the same in all of its URLs, such as
-// those for HTTPS and SSH.
-func repository(s *addons.GitSource) string {
-	return strings.ToLower(strings.TrimSuffix(path.Base(giturl.Identity(s.Repo)), ".git"))
-}
-
-// branch returns the revision without a prefix such as refs/heads/ or refs/tags/, or "" for HEAD.
-func branch(s *addons.GitSource) string {
-	if s.Revision == "HEAD" {
-		return ""
-	}
-	name := strings.TrimPrefix(s.Revision, "refs/")
-	return strings.TrimPrefix(strings.TrimPrefix(name, "heads/"), "tags/")
-}

@@ -13,22 +13,29 @@ import (
 	"example.com/fairlead/internal/addons/storage"
 )
 
-// downgrade returns a message if the chart's version range now resolves to a lower version, although the range
+// downgrade returns a message if the version range now resolves to a lower version, although the range
 // still allows the applied one. The user did not request such a downgrade, so it needs approval.
 func downgrade(a *addons.Addon, applied storage.Render, pv *Preview) string {
-	helm := a.Spec.Source.Helm
+	wanted := a.Spec.Source.Versioned()
+
+	// The revision of an artifact has a digest, and no name.
+	chartOf := func(r storage.Render) string {
+		withoutDigest, _, _ := strings.Cut(r.Revision, "@")
+		return strings.TrimSuffix(withoutDigest, r.Version)
+	}
 
 	next := pv.Render
-	if helm == nil || pv.Rollback.Revision > 0 || strings.TrimSuffix(applied.Revision, applied.Version) != strings.TrimSuffix(next.Revision, next.Version) {
+	if wanted == nil || pv.Rollback.Revision > 0 || chartOf(applied) != chartOf(next) {
 		return ""
 	}
-	allowed, err1 := semver.NewConstraint(helm.Version)
+	allowed, err1 := semver.NewConstraint(wanted.Version)
 	from, err2 := semver.NewVersion(applied.Version)
 	to, err3 := semver.NewVersion(next.Version)
 	if err1 != nil || err2 != nil || err3 != nil || !to.LessThan(from) || !allowed.Check(from) {
 		return ""
 	}
-	return fmt.Sprintf("the range %s now resolves to %s, which downgrades %s: restore that version in the repository, or approve", helm.Version, next.Version, applied.Version)
+
+	return fmt.Sprintf("the range %s now resolves to %s, which downgrades %s: restore that version in the repository, or approve", wanted.Version, next.Version, applied.Version)
 }
 
 // abandonedSecrets returns a message if the plan changes the Helm release's name or namespace and also prunes

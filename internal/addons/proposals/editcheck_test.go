@@ -32,6 +32,8 @@ func TestAnEditIntroducesNoErrorThatTheCheckFinds(t *testing.T) {
 		{"a patch of a folder", folder, folder + badPatch, "spec.patches[0]"},
 		{"a patch of a chart", folder, chart + badPatch, "spec.patches[0]"},
 		{"a patch of another repository", folder, start + "git: {repo: 'http://127.0.0.1:1/r.git', path: a}\n" + badPatch, "spec.patches[0]"},
+		{"a patch of an artifact", folder, start + "oci: {repo: 'oci://registry.example/a'}\n" + badPatch, "spec.patches[0]"},
+		{"an artifact, which is not fetched", folder, start + "oci: {repo: 'oci://registry.example/a'}\n", ""},
 		{"a patch of a remote base", folder, start + "git: {path: remote}\n" + badPatch, "spec.patches[0]"},
 		{"a patch that does not apply", folder, folder + "patches: [{target: {kind: ConfigMap}, patch: '[{op: remove, path: /none}]'}]\n", "spec.patches[0]"},
 		{"a patch for another cluster", folder, folder + "clusters: all\noverrides: [{clusters: [us], " + badPatch + "}]\n", "in cluster us: spec.patches[0]"},

@@ -39,5 +39,5 @@ func (s *Sources) blameContent(ctx context.Context, p *pipelineOutput, c checkou
 	}
 
 	// The hash leaves out the commit, because later ones may change only other add-ons.
-	return &outcome.UnplannedError{Hash: s.Hash([]byte(chart.content + inputs)), Revision: cmp.Or(chart.revision, c.commit), Err: err}
+	return &outcome.UnplannedError{Hash: s.Hash([]byte(chart.content + inputs)), Revision: cmp.Or(chart.revision, c.revision), Err: err}
 }

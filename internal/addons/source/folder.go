@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -19,10 +20,13 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// checkout is a git repository at one commit.
+// checkout is a git repository at one commit, or an OCI artifact.
 type checkout struct {
+	// url and commit are empty for an artifact.
 	url, commit string
 	files       fs.FS
+	// revision, version and digest are reported in the status. For git, each is the commit.
+	revision, version, digest string
 	// warning is set if the revision is ambiguous.
 	warning string
 }
@@ -45,7 +49,8 @@ func openCheckout(ctx context.Context, reader *git.Reader, url, revision string,
 	if err != nil {
 		return c, err
 	}
-	c.commit, c.warning = found.Commit, found.Warning
+
+	c = checkout{url: url, commit: found.Commit, revision: found.Commit, version: found.Commit, digest: found.Commit, warning: found.Warning}
 	c.files, err = repo.Files(ctx, c.commit)
 	return c, err
 }
@@ -53,7 +58,8 @@ func openCheckout(ctx context.Context, reader *git.Reader, url, revision string,
 // renderFolder builds the render of an add-on that has no chart, only a kustomization or a folder of plain
 // manifests. p holds the objects that were read from that folder, and `known` lists the add-on's stored renders.
 func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipelineOutput, c checkout, known []storage.Render) (Rendered, error) {
-	from := a.Spec.Source.Git
+	dir, _ := a.Spec.Source.Folder()
+	branch := cmp.Or(a.Spec.Source.Git, &addons.GitSource{}).Revision
 
 	all, uses, err := s.prepare(ctx, a, p, manifest.Set{})
 	if err != nil {
@@ -70,9 +76,9 @@ func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipeline
 		return Rendered{}, err
 	}
 	r := Rendered{Render: storage.Render{
-		Revision: c.commit, Version: c.commit, Digest: c.commit, Content: s.Hash(encoded),
+		Revision: c.revision, Version: c.version, Digest: c.digest, Content: s.Hash(encoded),
 		Set: p.withStoredFields(manifest.SplitHooks(all.Objects)), Warnings: append(unmatchedWarnings(uses), manifest.UnsupportedAnnotations(all.Objects)...),
-		Input: render.Digest{Content: s.Hash(fmt.Appendf(nil, "folder %q of %q at %q beside %q", from.Path, c.url, from.Revision, p.folder.Ignored))},
+		Input: render.Digest{Content: s.Hash(fmt.Appendf(nil, "folder %q of %q at %q beside %q", dir, c.url, branch, p.folder.Ignored))},
 	}}
 	// Reuse a stored render if it has the same content and inputs. A commit that changes only other folders then
 	// does not change the add-on's revision.

@@ -20,8 +20,8 @@ func (s *Sources) addIdentity(a *addons.Addon, in *inputs) error {
 		}
 	}
 
-	if helm := a.Spec.Source.Helm; helm != nil && helm.Provider != "" {
-		in.credentials = &fetch.Credentials{Issuer: s.Identity.Issuer(helm.Provider)}
+	if from, _ := a.Spec.Source.Registry(); from.Provider != "" {
+		in.credentials = &fetch.Credentials{Issuer: s.Identity.Issuer(from.Provider)}
 	}
 
 	folder := addons.AddonSource{Git: a.Spec.Source.Git}

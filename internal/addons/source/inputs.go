@@ -304,7 +304,7 @@ func (s *Sources) readData(ctx context.Context, kind string, ref addons.DataRef,
 }
 
 func (s *Sources) readCredentials(ctx context.Context, a *addons.Addon, in *inputs) (err error) {
-	if from := a.Spec.Source.Helm; from != nil {
+	if from, ok := a.Spec.Source.Registry(); ok {
 		err = s.readLogin(ctx, from.CredentialsSecretRef, func(data map[string][]byte) error {
 			c, err := chartCredentials(data, from.Repo)
 			in.credentials = &c

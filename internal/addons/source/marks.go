@@ -164,7 +164,7 @@ func (s *Sources) tracer(a *addons.Addon, in *inputs, p *pipelineOutput, e *exec
 		return tracer{addon: a, in: in, real: p, finish: e.repeat}
 	}
 	return tracer{addon: a, in: in, real: p, finish: func(ctx context.Context, p *pipelineOutput) (manifest.Set, error) {
-		if a.Spec.Source.Git == nil {
+		if _, hasFiles := a.Spec.Source.Folder(); !hasFiles {
 			return manifest.Set{}, nil
 		}
 		r, err := s.renderFolder(ctx, a, p, checkout{}, nil)

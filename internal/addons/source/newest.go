@@ -10,12 +10,12 @@ import (
 	"example.com/fairlead/internal/addons/charts/outdated"
 )
 
-// Newest returns the newest versions of the chart in source.helm, which it lists with the add-on's credentials.
-// Errors have secrets redacted.
+// Newest returns the newest versions of the chart in source.helm or the artifact in source.oci, which it lists with
+// the add-on's credentials. Errors have secrets redacted.
 func (s *Sources) Newest(ctx context.Context, a *addons.Addon) (newest outdated.Newest, err error) {
-	from := a.Spec.Source.Helm
+	from := a.Spec.Source.Versioned()
 	if from == nil {
-		return newest, fmt.Errorf("add-on %s has no source.helm", a.Name)
+		return newest, fmt.Errorf("add-on %s has neither source.helm nor source.oci.semver", a.Name)
 	}
 	ctx = account.With(ctx, a)
 	chartOnly, in := *a, &inputs{}

@@ -36,7 +36,7 @@ var ErrNoNetwork = errors.New("downloads are disabled")
 type Offline struct {
 	// Renderer runs the templates of charts. If it is nil, they run in this process, except in the fairlead binary.
 	Renderer Renderer
-	// Charts downloads charts, and Git fetches the remote bases of kustomizations. Either may be nil.
+	// Charts downloads charts and artifacts, and Git fetches the remote bases of kustomizations. Either may be nil.
 	Charts *charts.Fetcher
 	Git    *git.Reader
 	// RemoteHosts are the hosts from which kustomizations may fetch bases and files. See Sources.RemoteHosts for
@@ -81,6 +81,9 @@ type Output struct {
 	Unshown string
 	// Variables is as in storage.Render.
 	Variables []string
+	// Artifact has the files of source.oci, and Revision is their revision, if Render has fetched them.
+	Artifact fs.FS
+	Revision string
 
 	// findings and patchUses are for FindingsAfter.
 	findings  []harmgate.Finding
@@ -119,8 +122,8 @@ func (o Output) FindingsAfter(running Output) []harmgate.Finding {
 	return slices.DeleteFunc(slices.Concat(o.findings, harmgate.PatchFindings(uses)), func(f harmgate.Finding) bool { return f.In(running.findings) })
 }
 
-// Render renders the add-on. repository holds the files of its git source, if it has one. Output.Warnings is
-// set even if Render returns an error.
+// Render renders the add-on. repository holds the files of its git source, if it has one. An artifact is fetched unless
+// repository replaces it. Output.Warnings is set even if Render returns an error.
 func (o *Offline) Render(ctx context.Context, a *addons.Addon, repository fs.FS) (Output, error) {
 	in := &inputs{capabilities: o.Capabilities}
 	p := &pipeline{
@@ -168,6 +171,22 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 	if err := o.read(ctx, a, p.in); err != nil {
 		return out, err
 	}
+
+	var artifact checkout
+
+	if from := a.Spec.Source.OCI; from != nil && p.repository == nil {
+		if ref := from.CredentialsSecretRef; ref != nil {
+			p.warn("oci.credentialsSecretRef: Secret %s is skipped: rendering without a cluster; trying without credentials", ref.Name)
+		}
+
+		artifact, err = fetchArtifact(ctx, o.Charts, from, nil)
+		if err != nil {
+			return out, fmt.Errorf("%s: %w", describeSource(a), err)
+		}
+
+		p.repository = artifact.files
+	}
+
 	t := tracer{addon: a, in: p.in, real: &p.pipelineOutput, finish: func(ctx context.Context, altered *pipelineOutput) (manifest.Set, error) {
 		out, err := o.complete(ctx, a, p.in, altered)
 		return out.Set, err
@@ -190,6 +209,10 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 		// Without secret inputs, the output is Helm's, with random values that no cluster gets.
 		out.Set, err = t.markKinds(ctx, out.Set, tracing{inputs: true, generated: p.mayGenerateSecrets(out.Set)})
 	}
+
+	out.Artifact = artifact.files
+	out.Revision = artifact.revision
+
 	return out, err
 }
 

@@ -30,9 +30,9 @@ type pipeline struct {
 	pipelineOutput
 
 	in *inputs
-	// repository is nil without source.git.
+	// repository is nil without source.git and source.oci.
 	repository fs.FS
-	// commit is that of repository, if it is known.
+	// commit is that of repository, or the artifact's digest, if it is known.
 	commit string
 	// fetcher is nil if charts may not be downloaded.
 	fetcher *charts.Fetcher
@@ -112,19 +112,21 @@ func (p *pipeline) run(ctx context.Context, name string) error {
 
 // layout returns the repository folders that hold the chart and the manifests. Each is "" if there is none.
 func layout(from addons.AddonSource, repository fs.FS) (chart, manifests string, err error) {
-	switch git := from.Git; {
-	case git == nil && from.Helm == nil:
+	dir, hasFiles := from.Folder()
+
+	switch beside := from.Manifests(); {
+	case !hasFiles && from.Helm == nil:
 		return "", "", errNoSource
-	case git == nil || git.Path == "":
+	case dir == "":
 		return "", "", nil
-	case folder.IsChart(repository, git.Path) && from.Helm != nil:
-		return "", "", fetch.Permanent("%s is a chart, and an add-on has only one: remove source.helm or source.git.path", git.Path)
-	case folder.IsChart(repository, git.Path):
-		return git.Path, git.Manifests, nil
-	case git.Manifests != "":
-		return "", "", fetch.Permanent("source.git.manifests requires a Helm chart in path, and %s is not one", git.Path)
+	case folder.IsChart(repository, dir) && from.Helm != nil:
+		return "", "", fetch.Permanent("%s is a chart, and an add-on has only one: remove source.helm or source.git.path", dir)
+	case folder.IsChart(repository, dir):
+		return dir, beside, nil
+	case beside != "":
+		return "", "", fetch.Permanent("source.git.manifests requires a Helm chart in path, and %s is not one", dir)
 	default:
-		return "", git.Path, nil
+		return "", dir, nil
 	}
 }
 

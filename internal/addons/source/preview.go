@@ -177,6 +177,10 @@ func filterLogins(a *addons.Addon, keep func(login) bool) {
 		helm.CredentialsSecretRef = nil
 	}
 
+	if oci := a.Spec.Source.OCI; oci != nil && drops(oci.CredentialsSecretRef, oci.Repo) {
+		oci.CredentialsSecretRef = nil
+	}
+
 	git := a.Spec.Source.Git
 	if git != nil && drops(git.CredentialsSecretRef, git.Repo) {
 		git.CredentialsSecretRef = nil

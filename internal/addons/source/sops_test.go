@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"example.com/fairlead/internal/addons/charts/registrytest"
 	"example.com/fairlead/internal/addons/folder"
 	"example.com/fairlead/internal/addons/manifest"
 	"example.com/fairlead/internal/addons/mask"
@@ -65,6 +66,21 @@ func TestDecryptedValuesAreAppliedAndStayMasked(t *testing.T) {
 	w.wantError(a, "<secret>")
 	r.commit(map[string]string{"app/secret.yaml": strings.Replace(files["app/secret.yaml"], "name: db", "name: other", 1)})
 	w.wantPermanentError(a, "decrypt app/secret.yaml with SOPS: MAC mismatch")
+}
+
+func TestTheFilesOfAnArtifactAreDecrypted(t *testing.T) {
+	w := newFixture(t)
+	r := registrytest.Serve(t)
+	key := sopstest.NewKey(t)
+	pushFiles(t, r, "latest", encryptedFiles(t, key))
+	w.secret("age", "age.agekey", key.Identity)
+
+	got := w.mustRender(parseAddon(t, "oci: {repo: '"+r.Repo+"', path: app}\n"+decryption))
+
+	plain, _ := value(t, got, "ConfigMap trade/settings", "data", "a").(string)
+	if shown := mask.ForSet(got.Set, nil).Leaf(plain); plain != canary+"-settings" || shown != mask.DerivedPlaceholder {
+		t.Errorf("the value is %q and is shown as %q, want it decrypted and masked", plain, shown)
+	}
 }
 
 func TestOfflineRenderPrintsSecretsOnlyOnRequest(t *testing.T) {

@@ -39,9 +39,9 @@ const (
 )
 
 // errNoSource is returned for an Addon that the API server's validation would have rejected.
-var errNoSource = errors.New("it has no source: set spec.source.helm or spec.source.git")
+var errNoSource = errors.New("it has no source: set spec.source.helm, spec.source.git or spec.source.oci")
 
-// Sources fetches charts and git folders, and renders them for a cluster.
+// Sources fetches charts, git folders and OCI artifacts, and renders them for a cluster.
 type Sources struct {
 	Charts   *charts.Fetcher
 	Git      *git.Reader
@@ -202,12 +202,17 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	if err != nil && c.commit != "" {
 		return r, fmt.Errorf("commit %s: %w", c.commit, err)
 	}
+
+	if err != nil && c.revision != "" {
+		return r, fmt.Errorf("%s: %w", c.revision, err)
+	}
 	if err != nil {
 		return r, err
 	}
 
 	s.recordFindings(a, p, &r, known)
 	s.recordRender(a, in, inputs, r)
+	r.updateArtifactRevision(c)
 
 	if r.Known < 0 && a.Spec.Substitute != nil {
 		r.Variables = sets.List(p.variablesRead)
@@ -221,23 +226,28 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	return r, nil
 }
 
-// runPipeline checks out the git source, if any, and runs the stages that precede the rendering of a chart: fetch,
+// runPipeline checks out the git source or the artifact, if any, and runs the stages that precede the rendering of a chart: fetch,
 // decrypt, build the folder, substitute variables and merge values. If the parameter `chart` is not nil, that
 // chart is used and source.helm is not fetched.
 func (s *Sources) runPipeline(ctx context.Context, a *addons.Addon, in *inputs, chart *Package, known []storage.Render) (_ *pipelineOutput, c checkout, err error) {
-	if from := a.Spec.Source.Git; in.files != nil {
-		c = checkout{url: giturl.Expand(from.Repo, s.GitBase), files: in.files}
-	} else if from != nil {
-		if c, err = s.checkout(ctx, from, in.access); err != nil {
-			return nil, checkout{}, err
-		}
-
-		if in.reads != nil {
+	switch from := a.Spec.Source; {
+	case from.OCI != nil:
+		c, err = fetchArtifact(ctx, s.Charts, from.OCI, in.credentials)
+	case in.files != nil:
+		c = checkout{url: giturl.Expand(from.Git.Repo, s.GitBase), files: in.files}
+	case from.Git != nil:
+		c, err = s.checkout(ctx, from.Git, in.access)
+		if err == nil && in.reads != nil {
 			c.files = in.reads.Record(c.files)
 		}
 	}
+
+	if err != nil {
+		return nil, checkout{}, err
+	}
+
 	p := &pipeline{
-		pipelineOutput: pipelineOutput{spec: a.Spec, chart: chart}, in: in, repository: c.files, commit: c.commit, fetcher: s.Charts,
+		pipelineOutput: pipelineOutput{spec: a.Spec, chart: chart}, in: in, repository: c.files, commit: c.digest, fetcher: s.Charts,
 		remote: remote{hosts: s.RemoteHosts, git: s.Git, ownRepo: c.url, access: in.access, mayLogIn: in.mayLogIn},
 		helm:   &inflater{renderer: s.Renderer, hash: s.Hash, known: map[string]string{}},
 	}
@@ -248,7 +258,9 @@ func (s *Sources) runPipeline(ctx context.Context, a *addons.Addon, in *inputs, 
 		maps.Copy(p.helm.known, k.Set.Inflated)
 	}
 	if err = p.run(ctx, a.Name); err == nil && p.chart != nil && a.Spec.Source.Helm == nil {
-		p.chart.revision, p.chart.version, p.chart.digest = c.commit, c.commit, c.commit
+		p.chart.revision = c.revision
+		p.chart.version = c.version
+		p.chart.digest = c.digest
 	}
 	return &p.pipelineOutput, c, err
 }
@@ -268,6 +280,8 @@ func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k 
 		}
 	} else if from.Git != nil {
 		from.Git.Revision = k.Version
+	} else if from.OCI != nil {
+		a.Spec.Source.OCI = from.OCI.At(k.Revision)
 	}
 
 	p, _, err := s.runPipeline(ctx, a, in, cached, []storage.Render{k})
@@ -306,6 +320,8 @@ func describeSource(a *addons.Addon) string {
 		return fmt.Sprintf("chart %s %s of %s", in.Helm.Chart, in.Helm.Version, in.Helm.Repo)
 	case in.Git != nil:
 		return fmt.Sprintf("folder %s of %s", in.Git.Path, in.Git.Repo)
+	case in.OCI != nil:
+		return fmt.Sprintf("artifact %s of %s", in.OCI.Reference(), in.OCI.Repo)
 	}
 	return "add-on " + a.Name
 }

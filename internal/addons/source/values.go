@@ -32,7 +32,8 @@ func (p *pipeline) mergeValues(ctx context.Context) error {
 	spec := &p.spec
 	if p.chart == nil {
 		if spec.Values != "" || len(spec.ValuesFrom)+len(spec.ValuesFiles)+len(spec.Parameters) > 0 {
-			return fetch.Permanent("values, valuesFrom, valuesFiles and parameters require a Helm chart, and %s is not one; use patches instead", spec.Source.Git.Path)
+			dir, _ := spec.Source.Folder()
+			return fetch.Permanent("values, valuesFrom, valuesFiles and parameters require a Helm chart, and %s is not one; use patches instead", dir)
 		}
 		return nil
 	}

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"path"
-	"strings"
 	"sync"
 	"time"
 
@@ -91,7 +89,7 @@ func (t *Tracker) Run(ctx context.Context) {
 // Newer returns the latest version of the add-on's chart if it is newer than the running one, or else "". It never
 // waits: for a chart that has not been checked, it wakes Run.
 func (t *Tracker) Newer(a *addons.Addon) string {
-	if a.Spec.Source.Helm == nil {
+	if a.Spec.Source.Versioned() == nil {
 		return ""
 	}
 	r, checked := t.resultOf(a)
@@ -107,13 +105,14 @@ func (t *Tracker) Newer(a *addons.Addon) string {
 	return ""
 }
 
-// Check queries the repositories now, and returns an entry for each add-on that has source.helm. Pass all add-ons.
+// Check queries the repositories now, and returns an entry for each add-on that has source.helm or
+// source.oci.semver. Pass all add-ons.
 func (t *Tracker) Check(ctx context.Context, all []addons.Addon) []api.ChartVersions {
 	t.renew(ctx, all, minAge, minAge)
 	var out []api.ChartVersions
 	for i := range all {
 		a := &all[i]
-		if a.Spec.Source.Helm == nil {
+		if a.Spec.Source.Versioned() == nil {
 			continue
 		}
 		r, checked := t.resultOf(a)
@@ -138,7 +137,7 @@ func (t *Tracker) resultOf(a *addons.Addon) (result, bool) {
 }
 
 func subjectOf(a *addons.Addon) subject {
-	from := a.Spec.Source.Helm
+	from := a.Spec.Source.Versioned()
 	return subject{a.Name, from.Repo, from.Chart, from.Version}
 }
 
@@ -148,7 +147,7 @@ func (t *Tracker) renew(ctx context.Context, all []addons.Addon, resultAge, fail
 	current, due := map[subject]bool{}, map[string][]subject{}
 	for i := range all {
 		a := &all[i]
-		if a.Spec.Source.Helm == nil {
+		if a.Spec.Source.Versioned() == nil {
 			continue
 		}
 		s := subjectOf(a)
@@ -206,10 +205,10 @@ func hostOf(repo string) string {
 
 // compare relates the repository's versions to the running one.
 func compare(a *addons.Addon, newest Newest) api.ChartVersions {
-	from := a.Spec.Source.Helm
+	from := a.Spec.Source.Versioned()
 	v := api.ChartVersions{Addon: a.Name, Chart: from.Chart, Wanted: from.Version, InRange: newest.InRange, Latest: newest.Stable}
-	// A revision is the chart's name and version. One of another chart, or a commit, cannot be compared.
-	if version, same := strings.CutPrefix(a.Status.Summarize().Running, path.Base(from.Chart)+"-"); same {
+	// A revision of another chart, or a commit, cannot be compared.
+	if version, same := a.Spec.Source.VersionIn(a.Status.Summarize().Running); same {
 		v.Running = version
 	}
 	// A pre-release is offered if the range selects it, or if one is running and no newer stable version exists.
