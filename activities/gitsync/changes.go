@@ -121,7 +121,9 @@ func (p *plan) noteSkipped(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, attributionTimeout)
 	defer cancel()
 	for i, w := range p.writes {
-		unpinned := w.spec.Source.Git != nil && !strings.Contains(w.pin, "@")
+		_, hasFiles := w.spec.Source.Folder()
+		unpinned := hasFiles && !strings.Contains(w.pin, "@")
+
 		if w.current == nil || w.current.Status.Content == nil || len(w.current.Status.Content.Records) == 0 || unpinned || w.newerWaits != "" {
 			continue
 		}

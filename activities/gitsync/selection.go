@@ -35,10 +35,12 @@ func (p *plan) pins() (pins []addons.Pin) {
 
 		helm := cmp.Or(f.Definition.Spec.Source.Helm, &addons.HelmSource{})
 		git := cmp.Or(f.Definition.Spec.Source.Git, &addons.GitSource{})
+		oci := cmp.Or(f.Definition.Spec.Source.OCI, &addons.OCISource{})
 
 		for _, pin := range []addons.Pin{
 			{Field: "helm.chart", Value: helm.Chart}, {Field: "helm.version", Value: helm.Version},
 			{Field: "git.path", Value: git.Path}, {Field: "git.revision", Value: git.Revision},
+			{Field: "oci.tag", Value: oci.Tag}, {Field: "oci.semver", Value: oci.Semver}, {Field: "oci.digest", Value: oci.Digest},
 		} {
 			if pin.Value != "" && f.Template.Overrides(clusters.Find(p.tip.Cluster), pin.Field) {
 				pins = append(pins, addons.Pin{Addon: f.Name, Field: pin.Field, Value: truncateLine(pin.Value)})

@@ -80,7 +80,12 @@ func (p *plan) preferSoaked(ctx context.Context, newest write) write {
 
 // openSources returns the access to add-ons' repositories, with Fairlead's own identity.
 func (p *plan) openSources() *pipeline.Sources {
-	return &pipeline.Sources{Git: p.source.Git, Client: p.source.Secrets, Namespace: p.source.Namespace, GitBase: p.source.BaseURL}
+	worker := cmp.Or(p.predictor.Sources, &pipeline.Sources{})
+
+	return &pipeline.Sources{
+		Git: p.source.Git, Client: p.source.Secrets, Namespace: p.source.Namespace, GitBase: p.source.BaseURL,
+		Charts: worker.Charts, Identity: worker.Identity,
+	}
 }
 
 // load reads the followed clusters and the state of the Addon.
@@ -221,12 +226,23 @@ func (s *search) candidates(ctx context.Context, b branch, at func(context.Conte
 		if !reached {
 			all = append(all, proposed)
 		}
-		// With a version range, the floor's own commit may now offer a newer version.
-		reached = reached || b.content(ctx, c.files, running).Equal(floor)
+		// With a version range or a tag that moves, the floor's own commit may now offer a newer version.
+		reached = reached || s.contentAt(ctx, b, c, w.spec, running).Equal(floor)
 		return !reached
 	})
 	// Nothing is backwards for an add-on that was never installed.
 	return all, reached || running == "" && s.floor < 0, errors.Join(err, walkErr)
+}
+
+// contentAt returns the content of a change with the given spec, if that still resolved to the running revision.
+func (s *search) contentAt(ctx context.Context, b branch, c change, spec addons.AddonSpec, running string) promotion.Content {
+	if oci := spec.Source.OCI; oci == nil || !oci.MayMoveFrom(running) {
+		return b.content(ctx, c.files, running)
+	}
+
+	from, _ := follow.Read(ctx, s.sources, &addons.Addon{Spec: spec}, running, "") // an artifact that is gone matches nothing
+
+	return sets.KeySet(from.Inputs)
 }
 
 // atDefinition returns the write for the content of an earlier commit of the GitSync's branch.
@@ -276,7 +292,7 @@ func (s *search) propose(ctx context.Context, w write) (candidate, error) {
 	c.LastCommit = s.tip.Commit
 	c.Tip = s.tip.Commit
 	c.Pinned = strings.Contains(w.pin, "@")
-	c.Chart = follow.ChartOf(&w.spec, "")
+	c.Chart = source.Chart
 	c.Inputs = source.Inputs
 	c.SourceCommit = source.Commit
 
@@ -285,7 +301,10 @@ func (s *search) propose(ctx context.Context, w write) (candidate, error) {
 
 // mayRead reports whether the GitSync, which has Fairlead's own identity, may open a spec's source.
 func (s *search) mayRead(spec *addons.AddonSpec) bool {
-	return spec.ServiceAccountRef == nil || spec.Source.Git == nil || spec.Source.Git.Repo == s.sync.Spec.Repo
+	_, hasFiles := spec.Source.Folder()
+	inOwnRepository := spec.Source.Git != nil && spec.Source.Git.Repo == s.sync.Spec.Repo
+
+	return spec.ServiceAccountRef == nil || !hasFiles || inOwnRepository
 }
 
 // judge completes a candidate's change, so that the Addon's hold comes to the same verdict, and returns both.

@@ -2,7 +2,6 @@ package gitsync
 
 import (
 	"context"
-	"strings"
 	"sync"
 
 	"example.com/fairlead/internal/addons/promotion"
@@ -23,31 +22,31 @@ func (a *Activities) followedReports(ctx context.Context, p *plan) func() ([]pro
 	})
 }
 
-// pinVersion replaces a chart's version range with the version that the followed clusters have reached. Otherwise
-// a release that they reject would also hold back every earlier release and every change of values.
+// pinVersion replaces the version range of a chart or an artifact with the version that the followed clusters have reached.
+// Otherwise a release that they reject would also hold back every earlier release and every change of values.
 //
 // Pinning only chooses the version. The Addon's hold decides whether it may be applied, even if the range remains.
 func (p *plan) pinVersion(w *write) {
-	helm := w.spec.Source.Helm
-
-	versions, isRange := promotion.RangeOf(helm)
+	versions, isRange := promotion.RangeOf(&w.spec.Source)
 	if !isRange || len(p.sync.Spec.Follow) == 0 {
 		return
 	}
 	var running, pinned string
-	if w.current != nil && w.current.Spec.Source.Helm != nil {
+	if w.current != nil && w.current.Spec.Source.Versioned() != nil {
 		running = w.current.Status.Summarize().Running
-		if _, unpinned := promotion.RangeOf(w.current.Spec.Source.Helm); !unpinned {
-			pinned = w.current.Spec.Source.Helm.Version
+		if _, unpinned := promotion.RangeOf(&w.current.Spec.Source); !unpinned {
+			pinned = w.current.Spec.Source.Versioned().Version
 		}
 	}
 	// While a cluster is unreachable, the previous choice stands. So it does after a rollback that retained the chart's
 	// version, because a new version would bring back the values that were undone.
-	stays := rolledBackByPerson(w.current) && versions.Allows(pinned) && strings.HasSuffix(running, "-"+pinned)
+	runningVersion, _ := w.spec.Source.VersionIn(running)
+
+	stays := rolledBackByPerson(w.current) && versions.Allows(pinned) && runningVersion == pinned
 	if reports, err := p.followed(); err == nil && !stays {
 		pinned = versions.Pin(w.name, running, p.sync.SoakTime(), reports)
 	}
 	if versions.Allows(pinned) {
-		helm.Version = pinned
+		w.spec.Source.SetVersion(pinned)
 	}
 }

@@ -20,9 +20,23 @@ import (
 
 // sharedDefinition is the add-on app in every cluster. Its release is described as tag_version_value_own, and fails if
 // that contains "bad".
-type sharedDefinition struct{ charts, version, tag, value, ownValue, more string }
+type sharedDefinition struct {
+	charts, version, tag, value, ownValue, more string
+	// artifact, if it is set, is the field oci. It replaces the chart and its values.
+	artifact string
+}
 
 func (d sharedDefinition) String() string {
+	if d.artifact != "" {
+		return fmt.Sprintf(`name: app
+namespace: default
+clusters: all
+oci: %s
+substitute: {values: {domain: "${{ cluster.domain }}"}}
+remediation: {rollback: true, timeout: 5m}
+%s`, d.artifact, d.more)
+	}
+
 	return fmt.Sprintf(`name: app
 namespace: default
 clusters: all

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"example.com/fairlead/internal/addons/charts"
 	"example.com/fairlead/internal/addons/checker"
 	"example.com/fairlead/internal/addons/git"
 	"example.com/fairlead/internal/addons/manifest"
@@ -49,7 +50,7 @@ func checkWith(t *testing.T, repo *testutil.GitRepo, c checker.Check) (string, c
 	renders := counter{}
 	c.Repo = repo.Git("rev-parse", "--show-toplevel")
 	c.Dir = filepath.Join(c.Repo, "addons")
-	c.Renderer = &source.Offline{Git: &git.Reader{Dir: t.TempDir()}, Renderer: renders}
+	c.Renderer = &source.Offline{Git: &git.Reader{Dir: t.TempDir()}, Charts: &charts.Fetcher{Dir: t.TempDir()}, Renderer: renders}
 
 	var out strings.Builder
 

@@ -57,8 +57,12 @@ func (t *tree) draft(ctx context.Context, a *addon, where string) *follow.Draft 
 	spec := &a.Definition.Spec
 	files, _ := t.repository(ctx, spec.Source.Git) // the render has read them
 
+	if spec.Source.OCI != nil {
+		files = a.output.Artifact
+	}
+
 	return &follow.Draft{
-		Version: follow.Version{Template: a.Template, Clusters: t.clusters, Cluster: t.cluster, Source: files},
+		Version: follow.Version{Template: a.Template, Clusters: t.clusters, Cluster: t.cluster, Source: files, Chart: a.output.Revision},
 		Spec:    spec, Set: t.stableSet(ctx, a), Unshown: a.output.Unshown, Variables: a.output.Variables,
 		ConfigMaps: t.readBy(a), Unknown: t.missingFact(a),
 	}
@@ -94,7 +98,9 @@ func (t *tree) missingFact(a *addon) string {
 		return "it reads a SOPS file"
 	}
 
-	if _, isRange := promotion.RangeOf(spec.Source.Helm); isRange {
+	if _, isRange := promotion.RangeOf(&spec.Source); isRange && spec.Source.OCI != nil {
+		return "its artifact's version is a range"
+	} else if isRange {
 		return "its chart's version is a range"
 	}
 

@@ -151,7 +151,7 @@ func (e *Edit) renderErrors(ctx context.Context, t *tree, a *addon) []error {
 }
 
 // renderLocalParts renders an add-on. If that fails, it tries again with an empty chart in place of a downloaded one, and then
-// also without the git source. Those renders still apply the values, variables and patches.
+// also without the git source or the artifact. Those renders still apply the values, variables and patches.
 func (t *tree) renderLocalParts(ctx context.Context, a *addon) (found []error) {
 	reduced := *a
 	reduced.Definition = new(*a.Definition)
@@ -195,7 +195,7 @@ func (t *tree) renderLocalParts(ctx context.Context, a *addon) (found []error) {
 		return found
 	}
 
-	spec.Source.Git = nil
+	spec.Source = addons.AddonSource{Helm: spec.Source.Helm}
 	spec.ValuesFiles = nil
 
 	renders(&withoutChart)

@@ -16,14 +16,14 @@ import (
 // definition is a setting, and so is a new one.
 var renderedFields = sets.New(
 	"values", "valuesFiles", "ignoreMissingValuesFiles", "parameters", "patches", "images", "directory", "kustomize", "omit",
-	"substitute.values", "namespaceMetadata", "git.path", "git.manifests",
+	"substitute.values", "namespaceMetadata", "git.path", "git.manifests", "oci.path",
 )
 
 // publicSettings hold only names, versions and choices. Any other text, such as a URL or an expression, may hold a secret,
 // and is not printed.
 var publicSettings = sets.New(
 	"namespace", "releaseName", "helmVersion", "crds", "protectFrom", "replacePolicy", "dependsOn", "windows", "ignoreDifferences",
-	"serviceAccountRef.name", "serviceAccountRef.namespace", "helm.chart", "helm.version", "git.revision",
+	"serviceAccountRef.name", "serviceAccountRef.namespace", "helm.chart", "helm.version", "git.revision", "oci.tag", "oci.semver", "oci.digest",
 	"valuesFrom", "substitute.from", "decryption.secretRef.name", "decryption.secretRef.namespace",
 )
 

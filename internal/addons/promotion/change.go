@@ -19,8 +19,10 @@ type Change struct {
 	Addon string
 	// File is the path of its definition. RenamedFrom is the path before the last rename, if there was one.
 	File, RenamedFrom string
-	// Chart is the chart's name and version, or empty for a source in git.
+	// Chart is the chart's name and version, or the artifact's revision. It is empty for a source in git.
 	Chart string
+	// ArtifactRepo is source.oci.repo, or empty.
+	ArtifactRepo string
 	// FirstCommit and LastCommit bound the commits of the GitSync's branch that have the pending definition.
 	FirstCommit, LastCommit string
 	// ChangedBy is the commit that made the change, if that is known. FirstCommit may be a later one of the same push.
@@ -73,7 +75,7 @@ type Supplier struct {
 	Pending bool
 }
 
-// Point identifies a version of an add-on in git. Chart is the name and version that a version range resolved to.
+// Point identifies a version of an add-on in git. Chart is the revision that a version range or source.oci resolved to.
 type Point struct{ Commit, SourceCommit, Chart string }
 
 // Span is a change in git. From is zero for an install.
@@ -125,6 +127,10 @@ func (c Change) describe() string {
 		return c.describeConfigMaps()
 	case c.SourceCommit != "" && !c.Pinned:
 		return fmt.Sprintf("commit %.7s with source commit %.7s", commit, c.SourceCommit)
+	case artifactOf(c.Chart) != "":
+		const omittedDigits = 64 - 7
+
+		return fmt.Sprintf("commit %.7s with artifact %s", commit, c.Chart[:max(len(c.Chart)-omittedDigits, 0)])
 	}
 
 	return fmt.Sprintf("commit %.7s", commit)

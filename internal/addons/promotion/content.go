@@ -20,6 +20,8 @@ const (
 	ChartInput       = "the version of chart "
 	ChartDigestInput = "helm.digest"
 	ChartFileInput   = "chart/"
+	// ArtifactInput holds the digest of source.oci. It makes each artifact a version, even one with the same files.
+	ArtifactInput = "oci.digest"
 	// ValuesInput holds one of a chart's values. Of several with one name, only one is in effect.
 	ValuesInput = "values."
 )

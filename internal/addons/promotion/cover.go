@@ -249,7 +249,7 @@ func (f *facts) isOwnChange(i int) (own []edit, is bool) {
 	tried := f.triedValues()
 	known := namesOf(f.known)
 
-	// A chart or an image can always be tried in the followed cluster first.
+	// A chart, an artifact or an image can always be tried in the followed cluster first.
 	isShared := func(e edit) bool {
 		isVersion := e.Kind <= TagField && known.Has(e.theirs.name())
 		return isVersion || tried.Has(e.theirs) && !c.Installs
@@ -257,7 +257,7 @@ func (f *facts) isOwnChange(i int) (own []edit, is bool) {
 	shared := those(f.edits, isShared)
 	own = f.byContainer(i, f.lacking(i, those(f.edits, func(e edit) bool { return !isShared(e) })))
 
-	if lacksChart := f.chart != 0 && !f.values(i).Has(f.chart); lacksChart || f.gapOfImages(i) != "" {
+	if lacksChart := f.chart != 0 && !f.values(i).Has(f.chart); lacksChart || f.lacksArtifact(i) || f.gapOfImages(i) != "" {
 		return nil, false
 	}
 

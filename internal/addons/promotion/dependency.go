@@ -43,7 +43,9 @@ func ShortCommit(a *addons.Addon) string {
 
 // changesOnlyByCommit reports whether an add-on's content changes only with a commit of its GitSync's branch.
 func changesOnlyByCommit(a *addons.Addon) bool {
-	return ShortCommit(a) != "" && (a.Spec.Source.Git == nil || a.SourcePinned())
+	_, hasFiles := a.Spec.Source.Folder()
+
+	return ShortCommit(a) != "" && (!hasFiles || a.SourcePinned())
 }
 
 // pendingRecords returns the versions that an add-on was given after the one that it runs.

@@ -125,7 +125,7 @@ func (f *facts) describeRelease(i int) string {
 	}
 
 	if commit := cmp.Or(r.inputs.ChangedBy, r.FirstCommit); commit != "" {
-		return Change{FirstCommit: commit, SourceCommit: r.SourceCommit, Pinned: c.Pinned || c.SourceCommit == ""}.describe()
+		return Change{FirstCommit: commit, SourceCommit: r.SourceCommit, Chart: r.Chart, Pinned: c.Pinned || c.SourceCommit == ""}.describe()
 	}
 
 	return c.describeRejected()

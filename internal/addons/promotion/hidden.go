@@ -58,8 +58,9 @@ func (f *facts) countsInputs() bool {
 	return len(f.hiddenEdits) > 0 && (f.change.Running != nil || f.change.Installs)
 }
 
-// standInsOf returns one value for each input and key, apart from the chart, which is a value already. An input has a
-// digest for each file that sets it. Their sum also changes if one of them is removed, and differs if one is overridden.
+// standInsOf returns one value for each input and key, apart from the chart, which is a value already, and an artifact's
+// digest, for which its files count. An input has a digest for each file that sets it. Their sum also changes if one of
+// them is removed, and differs if one is overridden.
 func (f *facts) standInsOf(inputs Content, keys []addons.SuppliedKeys) Content {
 	sums := map[uint32]uint32{}
 	for digest := range withKeys(inputs, keys) {
@@ -67,7 +68,7 @@ func (f *facts) standInsOf(inputs Content, keys []addons.SuppliedKeys) Content {
 	}
 
 	for digest, name := range f.change.Inputs {
-		if IsChartInput(name) {
+		if IsChartInput(name) || name == ArtifactInput {
 			delete(sums, digest.name())
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // hasRead reports whether the other cluster's content history would show the change if that cluster had it too.
 func (j Judge) hasRead(ctx context.Context, c Change, theirs *Addon) (bool, error) {
 	g := j.Report.gitSyncOf(theirs)
-	if theirs.Content == nil || !theirs.Content.Current || g.Failing {
+	if theirs.Content == nil || !theirs.Content.Current || g.Failing || c.tagHasMoved(theirs) {
 		return false, nil
 	}
 

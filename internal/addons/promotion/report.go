@@ -96,7 +96,7 @@ type Addon struct {
 	Leaving bool `json:"leaving,omitempty"`
 	// File is the path of its definition.
 	File string `json:"file,omitempty"`
-	// Files has only the fields of the spec that select files in source.git.
+	// Files has only the fields of the spec that select files in source.git or source.oci.
 	Files *addons.AddonSpec `json:"files,omitempty"`
 	// Runs lists the releases that were healthy and tested, and were not rolled back, oldest first. It is derived
 	// from Soaks, and only a follower of 0.13.0 reads it.
@@ -314,7 +314,9 @@ func reportAddon(a *addons.Addon, g *addons.GitSync) Addon {
 	if current := s.CurrentRelease(); current != nil {
 		out.Tests = current.Tests
 	}
-	if spec := &a.Spec; spec.Source.Git != nil {
+
+	spec := &a.Spec
+	if _, hasFiles := spec.Source.Folder(); hasFiles {
 		out.Files = &addons.AddonSpec{
 			Source: spec.Source, ValuesFiles: spec.ValuesFiles, Directory: spec.Directory, Kustomize: spec.Kustomize, Decryption: spec.Decryption,
 		}

@@ -43,7 +43,10 @@ func (a *Addon) runs() []Run {
 	for i, r := range a.Soaks {
 		// New inputs start a record even if they render the same objects. The run then continues, with the revision
 		// that it began with. After a rollback, 0.13.0 could add a record with the chart that had failed.
-		if i == 0 || r.Hash != a.Soaks[i-1].Hash {
+		// A new artifact starts a run even so, because it may have other files for the following cluster.
+		newArtifact := i > 0 && artifactOf(r.Chart) != "" && r.Chart != a.Soaks[i-1].Chart
+
+		if i == 0 || r.Hash != a.Soaks[i-1].Hash || newArtifact {
 			all = append(all, Run{hash: r.Hash, Revision: cmp.Or(r.Chart, r.SourceCommit)})
 			since = time.Time{}
 		}

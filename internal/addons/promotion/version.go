@@ -1,7 +1,6 @@
 package promotion
 
 import (
-	"path"
 	"strings"
 	"time"
 
@@ -10,23 +9,23 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// VersionRange resolves a chart's version range against what the followed clusters have run.
+// VersionRange resolves the version range of a chart or an artifact against what the followed clusters have run.
 type VersionRange struct {
 	allowed *semver.Constraints
-	// prefix precedes the version in a release's revision.
-	prefix string
+	source  *addons.AddonSource
 }
 
 // RangeOf returns the version range of a source. ok is false if the source names an exact version.
-func RangeOf(source *addons.HelmSource) (r VersionRange, ok bool) {
-	if source == nil {
+func RangeOf(source *addons.AddonSource) (r VersionRange, ok bool) {
+	wanted := source.Versioned()
+	if wanted == nil {
 		return r, false
 	}
 
-	allowed, err := semver.NewConstraint(source.Version)
-	isRange := err == nil && !isExactVersion(source.Version)
+	allowed, err := semver.NewConstraint(wanted.Version)
+	isRange := err == nil && !isExactVersion(wanted.Version)
 
-	return VersionRange{allowed: allowed, prefix: path.Base(source.Chart) + "-"}, isRange
+	return VersionRange{allowed: allowed, source: source}, isRange
 }
 
 func isExactVersion(version string) bool {
@@ -36,7 +35,11 @@ func isExactVersion(version string) bool {
 }
 
 // Allows reports whether an exact version is in the range.
-func (r VersionRange) Allows(version string) bool { return r.parse(r.prefix+version) != nil }
+func (r VersionRange) Allows(version string) bool {
+	v, err := semver.NewVersion(version)
+
+	return err == nil && r.allowed.Check(v)
+}
 
 // Pin returns the newest version in the range that every cluster has reached, and never one below the running
 // revision. It returns "" if no cluster defines the add-on, or if one has run no version in the range.
@@ -81,7 +84,7 @@ func (r VersionRange) newest(floor *semver.Version, runs []Run, selected func(Ru
 
 // parse returns the version of a revision, or nil if it is not in the range.
 func (r VersionRange) parse(revision string) *semver.Version {
-	text, sameChart := strings.CutPrefix(revision, r.prefix)
+	text, sameChart := r.source.VersionIn(revision)
 	v, err := semver.NewVersion(text)
 	if !sameChart || err != nil || !r.allowed.Check(v) {
 		return nil

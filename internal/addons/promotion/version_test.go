@@ -60,8 +60,8 @@ func paused(r *addons.SoakRecord) {
 }
 
 func TestPinResolvesARangeToWhatEveryClusterRan(t *testing.T) {
-	versions, isRange := RangeOf(&addons.HelmSource{Chart: "charts/shop", Version: "^1.0"})
-	if _, exact := RangeOf(&addons.HelmSource{Version: "v1.2.3+build"}); !isRange || exact {
+	versions, isRange := RangeOf(&addons.AddonSource{Helm: &addons.HelmSource{Chart: "charts/shop", Version: "^1.0"}})
+	if _, exact := RangeOf(&addons.AddonSource{Helm: &addons.HelmSource{Version: "v1.2.3+build"}}); !isRange || exact {
 		t.Fatalf("RangeOf reports %t for a range and %t for a version", isRange, exact)
 	}
 

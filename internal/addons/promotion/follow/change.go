@@ -21,8 +21,17 @@ import (
 )
 
 // Read returns the source of an add-on at a commit of its source.git. An empty commit means the one
-// that the source's revision names now. resolved is as for ChartOf.
+// that the source's revision names now. resolved is as for ChartOf; without it, the registry resolves source.oci.
 func Read(ctx context.Context, s *source.Sources, a *addons.Addon, resolved, commit string) (Source, error) {
+	if a.Spec.Source.OCI != nil {
+		files, revision, err := s.Artifact(ctx, a, resolved)
+		if err != nil {
+			return Source{}, err
+		}
+
+		return Inputs(ctx, &a.Spec, revision, files)
+	}
+
 	var files fs.FS
 	if from := a.Spec.Source.Git; from != nil {
 		repo, err := s.Repository(account.With(ctx, a), a)
@@ -60,7 +69,7 @@ func (r Reader) Pending(ctx context.Context, a *addons.Addon, sync *addons.GitSy
 	c.Pinned = a.SourcePinned()
 
 	c.Earlier = a.Annotations[addons.AnnotationNewerWaits] != ""
-	if a.Spec.Source.Helm != nil {
+	if _, ok := a.Spec.Source.Registry(); ok {
 		c.Chart = plan.Revision
 	}
 	from, err := Read(ctx, r.Sources, a, plan.Revision, plan.Commit)
@@ -113,6 +122,7 @@ func Change(a *addons.Addon, sync *addons.GitSync, now time.Time) promotion.Chan
 	c.Now = now
 	c.Installs = !a.Status.Adopted
 	c.Rejections = promotion.RejectionsOf(a)
+	c.ArtifactRepo = cmp.Or(a.Spec.Source.OCI, &addons.OCISource{}).Repo
 
 	if hold := a.Status.Hold; hold != nil && hold.Since != nil && hold.Reason.Overridable() {
 		c.HeldFor = now.Sub(hold.Since.Time)

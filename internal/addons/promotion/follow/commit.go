@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io/fs"
 
@@ -14,6 +15,7 @@ import (
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/checkout"
 	"example.com/fairlead/internal/addons/promotion"
+	"example.com/fairlead/internal/pkg/fetch"
 )
 
 // This file reads what a commit gives this cluster and a followed one.
@@ -136,7 +138,8 @@ func (r *repositories) edited(ctx context.Context, p placement, span promotion.S
 	return &Edited{Before: before, After: after}, nil
 }
 
-// version reads the add-on at a point. The spec is nil if git lacks a commit, or that gives the cluster no such add-on.
+// version reads the add-on at a point. The spec is nil if git lacks a commit, if that gives the cluster no such add-on,
+// or if the artifact is gone.
 func (r *repositories) version(ctx context.Context, p placement, at promotion.Point) (Version, *addons.AddonSpec, error) {
 	files, err := r.open(ctx, at.Commit)
 	if files == nil {
@@ -162,6 +165,13 @@ func (r *repositories) version(ctx context.Context, p placement, at promotion.Po
 	v := Version{Template: f.Template, Clusters: p.scope.Clusters(files), Cluster: p.scope.Cluster, Chart: at.Chart}
 	v.Source = r.checkout.OwnFiles(r.sync, spec, files)
 
+	if spec.Source.OCI != nil {
+		v.Source, err = r.artifact(ctx, spec.Source.OCI, at.Chart)
+		if v.Source == nil {
+			return Version{}, nil, err
+		}
+	}
+
 	if spec.Source.Git == nil || v.Source != nil {
 		return v, spec, nil
 	}
@@ -182,6 +192,24 @@ func (r *repositories) version(ctx context.Context, p placement, at promotion.Po
 	}
 
 	return v, spec, nil
+}
+
+// artifact returns the files of an artifact's revision, or nil if this cluster's repository cannot supply them. Only that
+// repository has credentials here, and a digest names the same files in every repository.
+func (r *repositories) artifact(ctx context.Context, from *addons.OCISource, revision string) (fs.FS, error) {
+	if _, digest := addons.SplitArtifact(revision); digest == "" || r.addon.Spec.Source.OCI == nil {
+		return nil, nil
+	}
+
+	own := &addons.Addon{ObjectMeta: r.addon.ObjectMeta, Spec: *r.addon.Spec.DeepCopy()}
+	own.Spec.Source.OCI.MediaType = from.MediaType
+
+	files, _, err := r.sources.Artifact(ctx, own, revision)
+	if errors.Is(err, fetch.ErrPermanent) {
+		return nil, nil
+	}
+
+	return files, err
 }
 
 // definition returns the add-on's definition in a commit. It also looks for it under the name before the last rename.

@@ -63,14 +63,22 @@ func WithContent(policy, content addons.AddonSpec) addons.AddonSpec {
 }
 
 // ChartOf returns the name and version of spec's chart, or "" if it has no source.helm. For a version range it returns
-// resolved, which is the revision of a release.
+// resolved, which is the revision of a release. It does so for source.oci too, or else returns what selects the artifact.
 func ChartOf(spec *addons.AddonSpec, resolved string) string {
+	if oci := spec.Source.OCI; oci != nil {
+		if _, digest := addons.SplitArtifact(resolved); digest != "" {
+			return resolved
+		}
+
+		return oci.Reference()
+	}
+
 	helm := spec.Source.Helm
 	if helm == nil {
 		return ""
 	}
 
-	if _, isRange := promotion.RangeOf(helm); isRange && resolved != "" {
+	if _, isRange := promotion.RangeOf(&spec.Source); isRange && resolved != "" {
 		return resolved
 	}
 	return path.Base(helm.Chart) + "-" + helm.Version
@@ -81,12 +89,14 @@ type Source struct {
 	Inputs promotion.Inputs
 	// Commit is the commit of source.git, if there is one.
 	Commit string
+	// Chart is the result of ChartOf.
+	Chart string
 	// Credentials has the values and variables that look like credentials. A template may put them into any field.
 	Credentials []string
 }
 
-// Inputs returns the digests of an add-on's definition and, unless files is nil, of its files in source.git. resolved is
-// as for ChartOf.
+// Inputs returns the digests of an add-on's definition and, unless files is nil, of its files in source.git or source.oci.
+// resolved is as for ChartOf.
 //
 // An input is named by what it sets, not by its file, so that clusters with their own files can be compared. Inputs
 // does not render, decrypt or substitute. It therefore works for content that is broken, and never sees the plain text
@@ -95,6 +105,12 @@ func Inputs(ctx context.Context, spec *addons.AddonSpec, resolved string, files 
 	d := newDigester(ctx, files)
 	d.sourceFiles(spec)
 	d.definition(spec, resolved)
+	d.Chart = ChartOf(spec, resolved)
+
+	// CompareEdits omits this input, because it reads the files on both sides. A tag is only a name for the digest.
+	if oci := spec.Source.OCI; oci != nil {
+		d.add(promotion.ArtifactInput, oci.At(resolved).Reference())
+	}
 
 	return d.Source, ctx.Err()
 }
@@ -120,9 +136,9 @@ type digester struct {
 	exact bool
 }
 
-// sourceFiles adds the files in source.git. Values are read in Helm's order, in which the last one wins.
+// sourceFiles adds the files in source.git or source.oci. Values are read in Helm's order, in which the last one wins.
 func (d *digester) sourceFiles(spec *addons.AddonSpec) {
-	if spec.Source.Git == nil || d.files == nil {
+	if _, hasFiles := spec.Source.Folder(); !hasFiles || d.files == nil {
 		return
 	}
 
@@ -180,7 +196,7 @@ func (d *digester) values(data []byte) {
 }
 
 func (d *digester) source(spec *addons.AddonSpec) {
-	dir := spec.Source.Git.Path
+	dir, _ := spec.Source.Folder()
 	if dir != "" && folder.IsChart(d.files, dir) {
 		chart, _ := folder.Chart(d.ctx, d.files, dir) // a chart that cannot be read has no files
 		if !d.exact {
@@ -191,7 +207,7 @@ func (d *digester) source(spec *addons.AddonSpec) {
 		for name, data := range chart {
 			d.add(promotion.ChartFileInput+name, string(data))
 		}
-		dir = spec.Source.Git.Manifests
+		dir = spec.Source.Manifests()
 	}
 	if dir == "" {
 		return

@@ -211,7 +211,7 @@ func (m *Model) change(ctx context.Context, a *modeled, now time.Time) promotion
 	c = Change(recorded(a.name, addons.PhasePending, a.before, a.after), &addons.GitSync{Status: addons.GitSyncStatus{Commit: headCommit}}, now)
 	c.FirstCommit = a.after.commit
 	c.LastCommit = headCommit
-	c.Chart = ChartOf(a.after.Spec, "")
+	c.Chart = a.after.from.Chart
 	c.Inputs = a.after.from.Inputs
 	c.SameSource = a.sameSource
 	c.Rendered = &promotion.Rendering{Running: cmp.Or(a.before, &modelRelease{}).fields, Proposed: a.after.fields, Variables: a.after.Variables}

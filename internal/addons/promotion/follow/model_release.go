@@ -94,7 +94,7 @@ func (m *Model) release(ctx context.Context, name string, d *Draft, commit strin
 
 	r := &modelRelease{Draft: *d, commit: commit}
 	r.own = d.inputs(ctx, nil)
-	r.from, _ = Inputs(ctx, d.Spec, "", d.Source) // the caller of Predict notices that ctx has ended
+	r.from, _ = Inputs(ctx, d.Spec, d.Chart, d.Source) // the caller of Predict notices that ctx has ended
 
 	// Each cluster has a key of its own.
 	r.fields = fieldsOf(d.Set, r.from.Credentials, func(value []byte) string { return m.Cluster + string(value) })

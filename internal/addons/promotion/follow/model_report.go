@@ -114,7 +114,7 @@ func (r *modelRelease) record(a *addons.Addon, phase addons.Phase, running []pro
 	}
 
 	appendContent(a, next, r.from, now)
-	next.Content.Chart = ChartOf(r.Spec, "")
+	next.Content.Chart = r.from.Chart
 	promotion.AppendFields(next.Rendered, r.fields, running, now)
 	next.Rendered.ObservedGeneration = a.Generation
 	promotion.RecordPhase(a, next, next.Content)

@@ -64,7 +64,7 @@ func (r Reader) appendVersion(ctx context.Context, a *addons.Addon, next *addons
 	if next.Phase == addons.PhaseSynced {
 		timeout = recordSyncedTimeout
 	}
-	chart, commit := sourceOf(a, next)
+	chart, commit := sourceOf(a, next, previewed != "")
 	read := sync.OnceValues(func() (Source, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
@@ -83,7 +83,7 @@ func (r Reader) appendVersion(ctx context.Context, a *addons.Addon, next *addons
 			return err
 		}
 		appendContent(a, next, from, now)
-		h.Chart = chart
+		h.Chart = from.Chart
 	}
 	if previewed == "" || rollingBack(a, next) {
 		return nil
@@ -142,8 +142,15 @@ func rollingBack(a *addons.Addon, next *addons.AddonStatus) bool {
 }
 
 // sourceOf returns the chart and the commit of source.git that a status is about. The commit is empty if only git knows it.
-func sourceOf(a *addons.Addon, s *addons.AddonStatus) (chart, commit string) {
+func sourceOf(a *addons.Addon, s *addons.AddonStatus, hasRender bool) (chart, commit string) {
 	chart = ChartOf(&a.Spec, s.Revision)
+
+	// Without a render, as after an error, the status may still name an earlier artifact. Only the registry then knows.
+	mayBeEarlier := !hasRender && s.Phase != addons.PhaseSynced && s.Sync == nil
+	if mayBeEarlier && a.Spec.Source.OCI != nil {
+		chart = ChartOf(&a.Spec, "")
+	}
+
 	if _, requested := a.RollbackRequest(); requested || s.Rollback != nil {
 		chart = ChartOf(&a.Spec, s.Content.Chart) // the status has the revision of the rollback
 	}

@@ -79,6 +79,10 @@ func (r Predictor) Predict(ctx context.Context, a *addons.Addon, spec addons.Add
 	if git := then.Spec.Source.Git; git != nil {
 		git.Revision = from.Commit
 	}
+
+	if oci := then.Spec.Source.OCI; oci != nil {
+		then.Spec.Source.OCI = oci.At(from.Chart)
+	}
 	content, _ := json.Marshal(then.Spec) // the spec was decoded from JSON
 	key := sha256.Sum256(append(content, a.Name+" "+a.Status.AppliedHash...))
 	cached, found := r.Cache.Get(key)

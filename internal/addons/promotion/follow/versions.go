@@ -21,7 +21,8 @@ type Version struct {
 	// Clusters and Cluster are as for Template.Resolve.
 	Clusters *definition.Clusters
 	Cluster  string
-	// Source has the files of source.git, or is nil. Chart is what a version range has resolved to, or "".
+	// Source has the files of source.git or source.oci, or is nil. Chart is what a version range or source.oci has
+	// resolved to, or "".
 	Source fs.FS
 	Chart  string
 
