@@ -103,8 +103,9 @@ func (a *app) confineCredentials() {
 			a.note("allow ServiceAccount %s to get Secret %s in Fairlead's namespace, or give it credentials of its own", name, credentialsName(secret))
 			return false
 		}
-		if helm := spec.Source.Helm; helm != nil {
-			helm.CredentialsSecretRef = uncopied(helm.CredentialsSecretRef, secret)
+
+		if from, ok := spec.Source.Registry(); ok {
+			a.addons[0].setLogin(uncopied(from.CredentialsSecretRef, secret), from.Provider)
 		}
 		if git := spec.Source.Git; git != nil {
 			git.CredentialsSecretRef = uncopied(git.CredentialsSecretRef, secret)

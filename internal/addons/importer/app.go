@@ -130,7 +130,7 @@ type app struct {
 	release ref
 	// credentials are the Secrets to copy into Fairlead's namespace.
 	credentials []ref
-	// identitySource is the Flux source whose provider the add-on's chart has.
+	// identitySource is the Flux source whose provider the add-on's chart or artifact has.
 	identitySource ref
 	// unverified describes the signature checks that Fairlead lacks, and unconfined the limits that the add-ons lack.
 	// unseen names what the input does not show of either.
@@ -173,6 +173,12 @@ type addon struct {
 func newAddon(spec addons.AddonSpec) *addon {
 	spec.Adopt = true
 	return &addon{Definition: definition.Definition{Spec: spec}}
+}
+
+// folder returns the location of the add-on's folder. No file exists there without a checkout.
+func (d *addon) folder() location {
+	dir, _ := d.Spec.Source.Folder()
+	return location{d.checkout, dir}
 }
 
 func (a *app) refuse(format string, args ...any) {

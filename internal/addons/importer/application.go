@@ -79,6 +79,12 @@ func (im *importer) convertApplication(a *app) {
 	if len(a.addons) == 0 {
 		a.refuse("it has no source")
 	}
+
+	hasOtherSource := slices.ContainsFunc(a.addons, func(d *addon) bool { return !d.isArtifact() })
+	if hasOtherSource && slices.ContainsFunc(a.addons, (*addon).isArtifact) {
+		a.refuse("spec.sources has an OCI artifact beside a chart or git, which an add-on cannot combine; move the artifact to an Application of its own")
+	}
+
 	if len(a.problems) > 0 {
 		a.addons = nil
 	}
@@ -123,7 +129,8 @@ func (a *app) combineSources() {
 	if folder.chart {
 		chart, folder = folder, chart
 	}
-	if folder.mayBeChart || !sameRepository(chart.Spec.Source.Git, folder.Spec.Source.Git) {
+
+	if folder.mayBeChart || !chart.canInclude(folder) {
 		return
 	}
 	if chart.Spec.Source.Helm != nil {

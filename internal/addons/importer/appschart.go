@@ -57,7 +57,7 @@ func appsValues(d *addon) (values map[string]any, key string, uses bool) {
 	if helm := d.Spec.Source.Helm; helm != nil {
 		uses = helm.Chart == appsChart
 	} else {
-		dir := location{d.checkout, d.Spec.Source.Git.Path}
+		dir := d.folder()
 		var chart struct {
 			Dependencies []struct{ Name, Alias string }
 		}

@@ -34,7 +34,7 @@ func (c *sourceConverter) repositoryChart() {
 	switch {
 	case !strings.Contains(repo, "://"):
 		repo = "oci://" + repo
-	case !strings.HasPrefix(repo, "oci://"):
+	case !isOCI(repo):
 	case chart == "":
 		c.requireChartArtifact()
 		repo, chart = path.Split(repo)
@@ -51,13 +51,10 @@ func (c *sourceConverter) repositoryChart() {
 // chartURL matches the URLs of repositories that are named after charts, such as oci://docker.io/bitnamicharts/nginx.
 var chartURL = regexp.MustCompile(`(charts?|helm)([-_./]|$)`)
 
-// requireChartArtifact refuses an oci:// source without `chart`, unless there is evidence that it is a chart. Argo CD
-// has the path "." both for a chart and for an artifact of manifests.
+// requireChartArtifact refuses an oci:// source without `chart`, unless there is evidence that it is a chart.
 func (c *sourceConverter) requireChartArtifact() {
-	switch tool := c.sourceType(location{}); {
-	case path.Clean(c.source.Path) != ".", tool != "" && tool != "Helm":
-		c.app.refuse("its source is an OCI artifact; manifests must be in git")
-	case tool == "Helm", c.namesHelm():
+	switch {
+	case c.sourceType(location{}) == "Helm", c.namesHelm():
 	case chartURL.MatchString(c.source.RepoURL):
 		c.app.note("%s is taken for a chart because of its name; an import from the cluster knows", identity(c.source.RepoURL))
 	default:
@@ -76,7 +73,7 @@ func (c *sourceConverter) namesHelm() bool {
 	})
 }
 
-// helm carries over the settings of a chart. For a chart in git, r is its repository.
+// helm carries over the settings of a chart. For a chart in a folder, r is its repository or artifact.
 func (c *sourceConverter) helm(r repository) {
 	h, d := c.source.Helm, c.addon
 	d.chart, d.values = true, h.ValuesObject
@@ -116,7 +113,7 @@ func (c *sourceConverter) valueFiles(chart repository) {
 		r, file := c.locate(chart, name)
 		if r.url == "" {
 			file = addons.ChartFilePrefix + file
-		} else if d.Spec.Source.Git == nil {
+		} else if _, hasFiles := d.Spec.Source.Folder(); !hasFiles {
 			d.Spec.Source.Git, d.checkout, chart = c.gitSource(c.app, r, ""), r.top.in, r
 		}
 		if copied == nil && (r.url == "" || identity(r.url) == identity(chart.url) && r.revision == chart.revision) {
@@ -142,6 +139,11 @@ func (c *sourceConverter) locate(chart repository, name string) (repository, str
 	}
 	first, rest, _ := strings.Cut(name, "/")
 	if i := slices.IndexFunc(c.spec.Sources, func(s argoSource) bool { return s.Ref != "" && "$"+s.Ref == first }); i >= 0 {
+		if c.addon.isArtifact() || isOCI(c.spec.Sources[i].RepoURL) {
+			c.app.refuse("values file %s: an OCI artifact cannot share values files with another source; move the values to helm.valuesObject", name)
+			return repository{}, name
+		}
+
 		r := c.argoRepository(c.spec.Sources[i])
 		return r, r.at(c.expandEnv(rest)).path
 	}

@@ -74,7 +74,7 @@ type sourceConverter struct {
 
 func (c *sourceConverter) convert() {
 	s, d := &c.source, c.addon
-	if s.Chart != "" || strings.HasPrefix(s.RepoURL, "oci://") {
+	if c.mayBePackagedChart() {
 		c.repositoryChart()
 		c.helm(repository{})
 		return
@@ -84,9 +84,11 @@ func (c *sourceConverter) convert() {
 		c.app.refuse(`its source %s has no path or chart, which Argo CD rejects; for the top of the repository, set path to "."`, identity(s.RepoURL))
 		return
 	}
-	r := c.argoRepository(*s)
+
+	r := c.setFolder()
 	dir := r.at(s.Path)
-	d.Spec.Source.Git, d.checkout, d.suffix = c.gitSource(c.app, r, s.Path), r.top.in, cmp.Or(s.Name, path.Base(dir.path))
+	d.suffix = cmp.Or(s.Name, path.Base(dir.path))
+
 	c.readOverrides(dir)
 	switch c.sourceType(dir) {
 	case "Plugin":
@@ -101,6 +103,20 @@ func (c *sourceConverter) convert() {
 		d.mayBeChart, d.Spec.ReleaseName = true, c.app.name
 		c.directory()
 	}
+}
+
+// setFolder sets the add-on's source to a folder in git or in an artifact, and returns what contains that folder.
+func (c *sourceConverter) setFolder() repository {
+	if isOCI(c.source.RepoURL) {
+		c.addon.Spec.Source.OCI = c.argoArtifact()
+		return repository{url: c.source.RepoURL, top: location{path: "."}}
+	}
+
+	r := c.argoRepository(c.source)
+	c.addon.Spec.Source.Git = c.gitSource(c.app, r, c.source.Path)
+	c.addon.checkout = r.top.in
+
+	return r
 }
 
 // plugin accepts a source whose plugin the user has declared to be plain kustomize.
@@ -171,12 +187,18 @@ func (c *sourceConverter) argoRepository(s argoSource) repository {
 // argoCredentials returns the Secret that Argo CD uses for a repository: the repository's own Secret, or else the
 // credential template with the longest matching URL prefix. Secrets without a password or private key are skipped.
 // It returns the zero ref if no Secret matches, or if the importer reads files (-f) instead of a cluster.
-func (c *sourceConverter) argoCredentials(url string) (best ref) {
+func (c *sourceConverter) argoCredentials(url string) ref {
 	if c.live == nil {
 		return ref{}
 	}
+
+	return c.credentialsAmong(c.live.repositories, url)
+}
+
+// credentialsAmong is argoCredentials for the given Secrets.
+func (c *sourceConverter) credentialsAmong(secrets []object, url string) (best ref) {
 	bestRank, ssh := 0, false
-	for _, secret := range c.live.repositories {
+	for _, secret := range secrets {
 		data := dataOf(secret)
 		rank := credentialsRank(secret.GetLabels()[argoSecretType], identity(data["url"]), identity(url))
 		if rank > bestRank && data["password"]+data["githubAppPrivateKey"]+data["sshPrivateKey"] != "" {
@@ -207,7 +229,8 @@ func (c *sourceConverter) directory() {
 	if len(s.Jsonnet) > 0 {
 		c.app.refuse("Jsonnet is not supported")
 	}
-	if dir := (location{c.addon.checkout, c.addon.Spec.Source.Git.Path}); hasKustomization(dir) || dir.join(chartFile).exists() {
+
+	if dir := c.addon.folder(); hasKustomization(dir) || dir.join(chartFile).exists() {
 		c.app.refuse("it reads %s as plain manifests, but that folder contains a kustomization or a chart", dir.path)
 	}
 	c.addon.Spec.Directory = &addons.Directory{Recurse: s.Recurse, Include: nonEmpty(s.Include), Exclude: nonEmpty(s.Exclude)}

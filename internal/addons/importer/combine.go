@@ -28,7 +28,7 @@ func (im *importer) attachToParent(a *app, d *addon, spec helmReleaseSpec) {
 	folder := parent.folderAddon
 	d.addHealthChecks(parent.healthChecks()) // Flux uses them for the objects of a release that the parent waits for
 	importable := folder != nil && len(parent.problems) == 0 && parent.decrypted.cause == ""
-	compatible := importable && sameRepository(d.Spec.Source.Git, folder.Spec.Source.Git)
+	compatible := importable && d.canInclude(folder)
 	merges := compatible && canMerge(a, d, folder)
 	generated := d.unhashValuesFrom(a)
 	switch {
@@ -61,8 +61,17 @@ func (a *app) healthChecks() []addons.HealthCheck {
 	return a.folderAddon.Spec.HealthChecks
 }
 
-func sameRepository(chart, folder *addons.GitSource) bool {
-	return chart == nil || chart.Repo == folder.Repo && chart.Revision == folder.Revision
+// canInclude reports whether the chart add-on d can read another add-on's folder too. An add-on has one git source, and
+// nothing beside an artifact.
+func (d *addon) canInclude(folder *addon) bool {
+	if d.isArtifact() || folder.isArtifact() {
+		return false
+	}
+
+	own := d.Spec.Source.Git
+	other := folder.Spec.Source.Git
+
+	return own == nil || own.Repo == other.Repo && own.Revision == other.Revision
 }
 
 // canMerge reports whether one add-on can hold both the chart of HelmRelease a and its parent's folder. An

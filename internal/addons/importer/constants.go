@@ -121,7 +121,11 @@ func (a *app) guessConstants(o object, v *variables) {
 		return reflect.DeepEqual(r.value(o.Object["spec"]), o.Object["spec"])
 	})
 
-	if len(names) > 0 {
+	switch {
+	case len(names) == 0:
+	case v.owner.readsArtifact():
+		a.note("if %s has ${%s} in the artifact, the definition has the current value instead", o.ref(), strings.Join(names, "}, ${"))
+	default:
 		a.note("if %s has ${%s} in git, the definition has the current value instead; pass --checkout", o.ref(), strings.Join(names, "}, ${"))
 	}
 

@@ -27,24 +27,38 @@ func (s sourceAccess) usesIdentity() bool {
 	return !slices.Contains([]string{"", "generic", "github"}, s.Provider)
 }
 
-// setChartLogin gives helm the login of the Flux source o. As in Flux, a Secret takes precedence over a provider.
-func (a *app) setChartLogin(helm *addons.HelmSource, o object, namespace string, access sourceAccess) {
+// fluxLogin returns the Secret or the provider that replaces the login of o, a Flux source of charts or artifacts. As
+// in Flux, a Secret takes precedence over a provider.
+func (a *app) fluxLogin(o object, namespace string, access sourceAccess) (*addons.SecretRef, addons.RegistryProvider) {
 	source := ref{o.GetKind(), namespace, o.GetName()}
 	provider := addons.RegistryProvider(access.Provider)
 
 	switch {
 	case !access.usesIdentity() || access.SecretRef.Name != "":
-		helm.CredentialsSecretRef = a.copyCredentials(ref{kindSecret, namespace, access.SecretRef.Name})
-	case provider == addons.RegistryProviderAWS && strings.HasPrefix(helm.Repo+"/", "oci://public.ecr.aws/"):
+		return a.copyCredentials(ref{kindSecret, namespace, access.SecretRef.Name}), ""
+	case provider == addons.RegistryProviderAWS && strings.HasPrefix(access.URL+"/", "oci://public.ecr.aws/"):
 		a.note("%s signs in to public.ecr.aws with a workload identity; Fairlead pulls from it anonymously, with a lower rate limit", source)
+		return nil, ""
 	case o.stringAt("spec", "serviceAccountName") != "":
 		// The worker's identity is another one, and all add-ons share it.
-		helm.CredentialsSecretRef = a.copyCredentials(a.tokenSecret(source, access.Provider, "for a source's own serviceAccountName"))
-	case provider.Check(helm.Repo) != nil:
-		helm.CredentialsSecretRef = a.copyCredentials(a.tokenSecret(source, access.Provider, "for that host"))
-	default:
-		helm.Provider = provider
-		a.identitySource = source
+		return a.copyCredentials(a.tokenSecret(source, access.Provider, "for a source's own serviceAccountName")), ""
+	case provider.Check(access.URL) != nil:
+		return a.copyCredentials(a.tokenSecret(source, access.Provider, "for that host")), ""
+	}
+
+	a.identitySource = source
+
+	return nil, provider
+}
+
+// setLogin replaces the login of the add-on's chart or artifact. It must have one of them.
+func (d *addon) setLogin(secret *addons.SecretRef, provider addons.RegistryProvider) {
+	if from := d.Spec.Source; d.isArtifact() {
+		from.OCI.CredentialsSecretRef = secret
+		from.OCI.Provider = provider
+	} else {
+		from.Helm.CredentialsSecretRef = secret
+		from.Helm.Provider = provider
 	}
 }
 
@@ -52,13 +66,17 @@ func (a *app) setChartLogin(helm *addons.HelmSource, o object, namespace string,
 // That is known only after its parents' settings are passed down.
 func (a *app) settleIdentity() {
 	for _, d := range a.addons {
-		switch helm := d.Spec.Source.Helm; {
-		case helm == nil || helm.Provider == "":
+		pulled := "chart"
+		if d.isArtifact() {
+			pulled = "artifact"
+		}
+
+		switch from, _ := d.Spec.Source.Registry(); {
+		case from.Provider == "":
 		case d.Spec.ServiceAccountRef == nil:
-			a.note("give Fairlead's worker the %s identity that Flux pulls the chart with (docs/addons/sources.md#registry-logins-from-workload-identity)", helm.Provider)
+			a.note("give Fairlead's worker the %s identity that Flux pulls the %s with (docs/addons/sources.md#registry-logins-from-workload-identity)", from.Provider, pulled)
 		default:
-			helm.CredentialsSecretRef = a.copyCredentials(a.tokenSecret(a.identitySource, string(helm.Provider), "for an add-on with serviceAccountRef"))
-			helm.Provider = ""
+			d.setLogin(a.copyCredentials(a.tokenSecret(a.identitySource, string(from.Provider), "for an add-on with serviceAccountRef")), "")
 		}
 	}
 }
@@ -84,8 +102,8 @@ func (l *live) findTokens(ctx context.Context, a *app) error {
 			signs = slices.Collect(maps.Values(dataOf(l.objects[secret])))
 		}
 		for _, d := range a.addons {
-			if helm := d.Spec.Source.Helm; helm != nil && helm.CredentialsSecretRef != nil && helm.CredentialsSecretRef.Name == credentialsName(secret) {
-				signs = append(signs, helm.Repo)
+			if from, _ := d.Spec.Source.Registry(); from.CredentialsSecretRef != nil && from.CredentialsSecretRef.Name == credentialsName(secret) {
+				signs = append(signs, from.Repo)
 			}
 		}
 		if slices.ContainsFunc(signs, shortLived.MatchString) {

@@ -57,6 +57,10 @@ func (im *importer) keysOf(ctx context.Context, d *addon, secret ref) (keys keyK
 		return keys
 	case d.keys != keyKinds{}:
 		return d.keys
+	case d.isArtifact() && secret.name != "":
+		// The other files of the input do not show which keys an artifact needs.
+		im.remarkUnreadKey(secret)
+		return keyKinds{}
 	}
 	return keyKinds{other: im.settings.keys.other && !im.settings.keys.age}
 }
@@ -67,8 +71,12 @@ func (im *importer) secretData(ctx context.Context, secret ref) map[string]strin
 		return nil
 	}
 	if err := im.live.readObject(ctx, secret); err != nil || im.live.objects[secret].Unstructured == nil {
-		im.remarks = appendNew(im.remarks, secret.String()+" was not read; if it has no age identity, replace decryption.secretRef with keyService: true")
+		im.remarkUnreadKey(secret)
 		return nil
 	}
 	return dataOf(im.live.objects[secret])
+}
+
+func (im *importer) remarkUnreadKey(secret ref) {
+	im.remarks = appendNew(im.remarks, secret.String()+" was not read; if it has no age identity, replace decryption.secretRef with keyService: true")
 }

@@ -10,7 +10,7 @@
 //   - Discover: Builds the tree of apps from files, the cluster or its saved objects. See discover.go, scan.go,
 //     live.go, saved.go.
 //   - Convert: Turns each app into add-ons. A setting without an equivalent must call note, or refuse to exclude the
-//     app. See application.go, kustomization.go, helmrelease.go, release.go, oldtool.go, constants.go.
+//     app. See application.go, kustomization.go, helmrelease.go, release.go, oci.go, oldtool.go, constants.go.
 //     An app that would lose a protection is blocked; see protection.go. encrypted.go finds what SOPS encrypts in git.
 //   - Link: Names the add-ons, and sets their dependsOn. See link.go.
 //   - Write: Writes the definitions, the report and the hand-over script. See write.go, report.go, handover.go.

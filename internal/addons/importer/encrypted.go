@@ -121,14 +121,18 @@ func (a *app) decryptedIn(o object) decrypted {
 
 // unlocatedIn is decryptedIn for the paths of o's spec that no checkout shows.
 func (a *app) unlocatedIn(o object, paths [][]string) (d decrypted) {
+	remedy := fmt.Sprintf("pass --%s with a checkout in which the folder of %s builds and has them", FlagCheckout, a)
+	if a.readsArtifact() {
+		remedy = fmt.Sprintf("the import does not read the artifact of %s, so move them to a Secret or ConfigMap first", a)
+	}
+
 	for _, path := range paths {
 		value := fmt.Sprint(o.valueAt(append([]string{"spec"}, path...)...))
 
 		if !slices.Contains([]string{"<nil>", "map[]", "[]"}, value) {
 			d.fields = append(d.fields, path[0])
-			d.cause = fmt.Sprintf("spec.%s of %s may have secret values, such as those that SOPS encrypts in git; "+
-				"pass --%s with a checkout in which the folder of %s builds and has them",
-				strings.Join(d.fields, ", spec."), o.ref(), FlagCheckout, a)
+			d.cause = fmt.Sprintf("spec.%s of %s may have secret values, such as those that SOPS encrypts in git; %s",
+				strings.Join(d.fields, ", spec."), o.ref(), remedy)
 		}
 	}
 

@@ -90,7 +90,7 @@ func (im *importer) helmChart(a *app, d *addon, chart chartSpec, namespace strin
 	var access sourceAccess
 	a.decodeSource(im.substituted(o), &access, "type", "passCredentials")
 	d.Spec.Source.Helm = &addons.HelmSource{Repo: access.URL, Chart: chart.Chart, Version: cmp.Or(chart.Version, "*")}
-	a.setChartLogin(d.Spec.Source.Helm, o, source.namespace, access)
+	d.setLogin(a.fluxLogin(o, source.namespace, access))
 	for _, file := range chart.ValuesFiles {
 		d.Spec.ValuesFiles = append(d.Spec.ValuesFiles, addons.ChartFilePrefix+path.Clean(file))
 	}
@@ -114,22 +114,17 @@ func (im *importer) gitChart(a *app, d *addon, chart chartSpec, source ref) {
 }
 
 func (im *importer) ociChart(a *app, o object, namespace string) *addons.HelmSource {
-	var spec struct {
-		sourceAccess
-		Ref struct {
-			Digest string `json:"digest"`
-			SemVer string `json:"semver"`
-			Tag    string `json:"tag"`
-		} `json:"ref"`
-	}
+	var spec ociRepositorySpec
+
 	a.decodeSource(o, &spec, "layerSelector")
-	tag, digest, _ := strings.Cut(spec.Ref.Tag, "@")
-	repo, chart := path.Split(strings.TrimSuffix(spec.URL, "/"))
+
+	artifact := a.ociSource(o, namespace, spec)
+	repo, chart := path.Split(artifact.Repo)
 	helm := &addons.HelmSource{
-		Repo: strings.TrimSuffix(repo, "/"), Chart: chart, Version: cmp.Or(spec.Ref.SemVer, strings.ReplaceAll(tag, "_", "+")),
-		Digest: cmp.Or(spec.Ref.Digest, digest),
+		Repo: strings.TrimSuffix(repo, "/"), Chart: chart, Version: cmp.Or(artifact.Semver, strings.ReplaceAll(artifact.Tag, "_", "+")),
+		Digest: artifact.Digest, CredentialsSecretRef: artifact.CredentialsSecretRef, Provider: artifact.Provider,
 	}
-	a.setChartLogin(helm, o, namespace, spec.sourceAccess)
+
 	if _, err := semver.NewConstraint(helm.Version); err != nil && !unresolvedVariable.MatchString(helm.Version) {
 		if helm.Version, _, _ = strings.Cut(a.deployedVersion(), "+"); helm.Version == "" {
 			a.refuse("%s names no chart version; set ref.tag or ref.semver to one", o.ref())

@@ -90,7 +90,7 @@ func (d *addon) renderable() *addons.Addon {
 }
 
 func (im *importer) inspectionFailed(a *app, d *addon, err error, incomplete bool) {
-	dir := location{d.checkout, d.Spec.Source.Git.Path}
+	dir := d.folder()
 	switch {
 	case errors.Is(err, folder.ErrEmpty):
 		d.inspected = !incomplete

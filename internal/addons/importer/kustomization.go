@@ -98,9 +98,17 @@ func (im *importer) convertKustomization(a *app) {
 	if d.Spec.Substitute != nil {
 		a.variables = &variables{im: im, owner: a, spec: d.Spec.Substitute}
 	}
+
+	source := spec.SourceRef.resolve(a.namespace)
 	folder := cmp.Or(spec.Path, ".")
-	if r, ok := im.fluxRepository(a, spec.SourceRef.resolve(a.namespace), folder); ok {
+
+	if a.readsArtifact() {
+		d.Spec.Source.OCI = im.fluxArtifact(a, source, folder)
+	} else if r, ok := im.fluxRepository(a, source, folder); ok {
 		d.Spec.Source.Git, d.checkout = im.gitSource(a, r, folder), r.top.in
+	}
+
+	if _, hasFiles := d.Spec.Source.Folder(); hasFiles {
 		a.addons = []*addon{d}
 	}
 }
@@ -166,6 +174,9 @@ func (a *app) fluxIgnores(rules []ignoreRule) (all []addons.IgnoredDifference) {
 	return all
 }
 
+// fluxConnectionFields change how Flux connects to a source. An add-on has no equivalent for them.
+var fluxConnectionFields = []string{"proxySecretRef", "serviceAccountName", "certSecretRef", "insecure"}
+
 // sourceAccess holds the fields that all of Flux's sources share.
 type sourceAccess struct {
 	URL           string   `json:"url"`
@@ -177,16 +188,22 @@ type sourceAccess struct {
 // decodeSource decodes the spec of the Flux source o into `spec`, which is or embeds a sourceAccess.
 func (a *app) decodeSource(o object, spec any, dropped ...string) {
 	a.decode(o, spec, append(dropped, "interval", "timeout", "suspend", "accessFrom", "verify", "proxySecretRef", "serviceAccountName", "insecure")...)
-	fields, _ := o.Object["spec"].(map[string]any)
-	for _, field := range []string{"proxySecretRef", "serviceAccountName", "certSecretRef", "insecure"} {
-		if value := fields[field]; value != nil && value != false {
-			a.note("spec.%s of %s is not carried over", field, o.ref())
-		}
+
+	for _, field := range o.fieldsSet(fluxConnectionFields) {
+		a.note("spec.%s of %s is not carried over", field, o.ref())
 	}
 
 	if o.verifies() {
 		a.loseSignature("Flux", o.ref().String())
 	}
+}
+
+// fieldsSet returns those of the named fields that o's spec has, unless they are false.
+func (o object) fieldsSet(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		value := o.valueAt("spec", name)
+		return value == nil || value == false
+	})
 }
 
 // verifies reports whether Flux checks the signature of a source.
@@ -201,10 +218,8 @@ func (im *importer) fluxRepository(a *app, source ref, folder string) (repositor
 	if source.kind == "ExternalArtifact" {
 		return im.artifact(a, source, folder)
 	}
-	o, found := im.find(a, source)
-	if !found {
-		a.unseen = appendNew(a.unseen, "whether Flux verifies "+source.String())
-	}
+
+	o, found := im.findSource(a, source)
 
 	if from := a.root().object.file; !found && from.in != nil && (source.name == fluxSystem || source.kind == kindGitRepository) {
 		// Guess the missing source, because the GitRepository that `flux bootstrap` creates is usually not in the
@@ -231,6 +246,16 @@ func (im *importer) fluxRepository(a *app, source ref, folder string) (repositor
 		return im.gitRepository(a, im.substituted(o), source.namespace), true
 	}
 	return repository{}, false
+}
+
+// findSource looks up a Flux source, and records that its signature check is unknown if the input lacks it.
+func (im *importer) findSource(a *app, source ref) (object, bool) {
+	o, found := im.find(a, source)
+	if !found {
+		a.unseen = appendNew(a.unseen, "whether Flux verifies "+source.String())
+	}
+
+	return o, found
 }
 
 func (im *importer) gitRepository(a *app, o object, namespace string) repository {

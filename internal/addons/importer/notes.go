@@ -43,8 +43,13 @@ func (a *app) refuseHooksOfChart(d *addon) {
 	}
 }
 
-// noteUnread reports a git source whose files are in none of the checkouts.
+// noteUnread reports an artifact, or a git source whose files are in none of the checkouts.
 func (a *app) noteUnread(d *addon) {
+	if artifact := d.Spec.Source.OCI; artifact != nil {
+		a.note("its artifact %s was not read, so any apps that it deploys are not imported", identity(artifact.Repo))
+		a.gap("the apps in OCI artifacts are unknown; import from the cluster")
+	}
+
 	if git := d.Spec.Source.Git; d.checkout == nil && git != nil && d.Spec.Source.Helm == nil {
 		a.note("its source %s was not read, so any apps that it deploys are not imported; add a checkout of it with -f", identity(git.Repo))
 		a.gap("%s was not read; add a checkout of it with -f, or for a fork add that URL as a git remote", identity(git.Repo))

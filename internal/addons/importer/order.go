@@ -104,6 +104,8 @@ func (m appAddon) traits() []string {
 		all = append(all, "chart "+from.Helm.Chart+" in "+spec.Namespace)
 	case from.Git != nil:
 		all = append(all, "folder "+from.Git.Repo+" "+from.Git.Path+" in "+spec.Namespace)
+	case from.OCI != nil:
+		all = append(all, "folder "+from.OCI.Repo+" "+from.OCI.Path+" in "+spec.Namespace)
 	}
 
 	return all

@@ -82,7 +82,7 @@ func TestAnOCISourceIsAChartOnlyWithEvidence(t *testing.T) {
 		return archived("app.yaml", strings.Replace(applicationText("web", "targetRevision: 1.0.0, "+source), "https://git.example/a", "oci://a.example/"+repo, 1)+status)
 	}
 	chart := []string{"1 ready", "  chart: web\n"}
-	manifests := []string{"0 ready", "manifests must be in git"}
+	manifests := []string{"1 ready", "oci:\n  repo: oci://a.example/charts/web\n"}
 
 	runCases(t, map[string]importCase{
 		"no evidence":         {archive: application("web", "path: .", ""), has: []string{"0 ready", "may be a chart or an OCI artifact of manifests"}},

@@ -49,7 +49,8 @@ func (a *app) checkPaths(d *addon) {
 	if d.checkout == nil {
 		return
 	}
-	names := []string{d.Spec.Source.Git.Path}
+
+	names := []string{d.folder().path}
 	if !d.Spec.IgnoreMissingValuesFiles {
 		names = append(names, d.Spec.ValuesFiles...)
 	}

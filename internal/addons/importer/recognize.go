@@ -52,7 +52,7 @@ func (im *importer) pathRefs(o object) []pathRef {
 	return all
 }
 
-// argoPathRefs returns the paths named by Argo CD sources and git generators at any depth of value.
+// argoPathRefs returns the paths named by Argo CD's git sources and git generators at any depth of value.
 func argoPathRefs(value any) (all []pathRef) {
 	switch v := value.(type) {
 	case []any:
@@ -63,7 +63,8 @@ func argoPathRefs(value any) (all []pathRef) {
 		for _, item := range v {
 			all = append(all, argoPathRefs(item)...)
 		}
-		if url, ok := v["repoURL"].(string); ok {
+
+		if url, ok := v["repoURL"].(string); ok && !isOCI(url) {
 			for _, name := range pathsOf(v) {
 				all = append(all, pathRef{url, name})
 			}

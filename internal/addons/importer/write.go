@@ -64,10 +64,14 @@ func (d *addon) marshal() ([]byte, error) {
 		Namespace string             `json:"namespace"`
 		Helm      *addons.HelmSource `json:"helm,omitempty"`
 		Git       *gitFields         `json:"git,omitempty"`
+		OCI       *addons.OCISource  `json:"oci,omitempty"`
 		*addons.AddonSpec
 		Source *struct{}      `json:"source,omitempty"`
 		Values map[string]any `json:"values,omitempty"`
-	}{Name: d.Name, Namespace: spec.Namespace, Helm: spec.Source.Helm, Git: gitFieldsOf(spec.Source.Git), AddonSpec: spec, Values: d.values})
+	}{
+		Name: d.Name, Namespace: spec.Namespace, AddonSpec: spec, Values: d.values,
+		Helm: spec.Source.Helm, Git: gitFieldsOf(spec.Source.Git), OCI: spec.Source.OCI,
+	})
 	if err != nil {
 		return nil, err
 	}
