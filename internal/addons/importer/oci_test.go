@@ -213,7 +213,7 @@ func TestTheAppsInAnArtifactAreHandedOver(t *testing.T) {
 			"2 ready", "out/podinfo.yaml", "out/web.yaml", "omit:\n- group: helm.toolkit.fluxcd.io\n",
 			"delete kustomizations.kustomize.toolkit.fluxcd.io podinfo",
 		}, nil, parent("", release, settings), releaseText("")),
-		"a Kustomization that waits for it": savedCase([]string{"dependsOn:\n- podinfo\n- web\n"}, nil, parent("", release, settings), releaseText(""),
+		"a Kustomization that waits for it": savedCase([]string{"dependsOn:\n- name: podinfo\n- name: web\n"}, nil, parent("", release, settings), releaseText(""),
 			fluxSource, kustomizationText("shop", "shop", "dependsOn: [{name: podinfo}]")),
 		"only a release": savedCase([]string{"1 ready, 0 blocked, 1 skipped"}, []string{"oci:"}, parent("", release), releaseText("")),
 		"generated values": savedCase([]string{"whose folder it cannot include"}, nil,
