@@ -101,6 +101,12 @@ func (m *month) editWorker() {
 
 // harmToWorker returns what a sync gives the worker although a followed cluster never ran it, or "".
 func (m *month) harmToWorker(sync unaskedSync, followed string) string {
+	// Without approveUntested, an add-on that the followed cluster lacks altogether goes ahead, with any image.
+	wasDeselected := slices.ContainsFunc(m.oracle.commits, func(c monthCommit) bool { return !c.selects(followed) })
+	if !m.approveUntested && wasDeselected && strings.Contains(sync.note, followed+" does not define app") {
+		return ""
+	}
+
 	for i, word := range workerWords(sync.tag) {
 		ran := word == appImage || slices.ContainsFunc(m.simulated[followed].runs(), func(r tagRun) bool {
 			return !r.from.After(sync.at) && slices.Contains(workerWords(r.tag), word)
