@@ -65,8 +65,13 @@ func changedTogether(a, b *addons.Addon) bool {
 	if name := a.Labels[addons.LabelGitSync]; name != "" && name == b.Labels[addons.LabelGitSync] && !followsBranch(a) {
 		_, ours := a.DefinedIn()
 		_, theirs := b.DefinedIn()
-		return ours == cmp.Or(b.Annotations[addons.AnnotationUnchangedSince], theirs) || lastChange(b).After(changeBegan(a))
+
+		together := ours == cmp.Or(b.Annotations[addons.AnnotationUnchangedSince], theirs) || lastChange(b).After(changeBegan(a))
+		if together || !sharesMovingArtifact(a, b) {
+			return together
+		}
 	}
+
 	changed := lastChange(b)
 	if sameBranch(a, b) {
 		changed = slices.MaxFunc([]time.Time{changed, notReadySince(b)}, time.Time.Compare)
@@ -98,4 +103,11 @@ func changeBegan(a *addons.Addon) time.Time {
 // followsBranch reports whether a can render a new commit before its GitSync has recorded that commit.
 func followsBranch(a *addons.Addon) bool {
 	return a.Spec.Source.Git != nil && !plumbing.IsHash(a.Spec.Source.Git.Revision)
+}
+
+// sharesMovingArtifact reports whether a push to a registry can change both add-ons, without a commit of their GitSync.
+func sharesMovingArtifact(a, b *addons.Addon) bool {
+	oci := a.Spec.Source.OCI
+
+	return oci != nil && oci.Digest == "" && sameBranch(a, b)
 }

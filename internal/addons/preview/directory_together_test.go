@@ -26,6 +26,13 @@ func TestPruneWaitsOnlyForAddonsThatChangedWithIt(t *testing.T) {
 		a.Labels, a.Annotations = map[string]string{addons.LabelGitSync: "main"}, map[string]string{addons.AnnotationSource: "a.yaml@" + commit}
 		return a
 	}
+	fromArtifact := func(name, commit, digest string) *addons.Addon {
+		a := fromGit(name, commit, 24*time.Hour)
+		a.Spec.Source = addons.AddonSource{OCI: &addons.OCISource{Repo: "oci://registry.test/all", Digest: digest, Path: name}}
+		a.Status.ObservedGeneration = a.Generation
+		return a
+	}
+	digest := "sha256:" + strings.Repeat("0", 64)
 	repinned := fromGit("web", "2", 0)
 	repinned.Annotations[addons.AnnotationUnchangedSince] = "1"
 	inErrorFor(time.Minute)(repinned)
@@ -43,6 +50,8 @@ func TestPruneWaitsOnlyForAddonsThatChangedWithIt(t *testing.T) {
 		"before the last edit":          {edited, fromGit("web", "1", time.Minute), false},
 		"only moved to the same commit": {fromGit("shop", "2", 0), repinned, false},
 		"a later commit":                {fromGit("shop", "2", time.Minute), fromGit("web", "3", 0), true},
+		"the same moved tag":            {fromArtifact("shop", "2", ""), fromArtifact("web", "1", ""), true},
+		"a digest, which cannot move":   {fromArtifact("shop", "2", digest), fromArtifact("web", "1", digest), false},
 		"a later edit":                  {byHand("shop", time.Hour), byHand("web", 30*time.Minute), true},
 		"an edit just before":           {byHand("shop", 0), byHand("web", time.Minute), true},
 		"an older edit":                 {byHand("shop", 0), byHand("web", 10*time.Minute), false},
