@@ -6,7 +6,7 @@ func teamLogins(objects []*object, system string) map[id]id {
 	logins := map[id]id{}
 	for _, o := range ofKind(objects, kindAddon) {
 		namespace := stringAt(o, "spec", "serviceAccountRef", "namespace")
-		for _, source := range []string{"helm", "git"} {
+		for _, source := range []string{"helm", "git", "oci"} {
 			if name := stringAt(o, "spec", "source", source, "credentialsSecretRef", "name"); namespace != "" && name != "" {
 				logins[id{kindSecret, namespace, name}] = id{kindSecret, system, name}
 			}

@@ -18,3 +18,12 @@ func TestATeamsCredentialsAreBackedUpFromEitherNamespace(t *testing.T) {
 		t.Errorf("missing (-want +got):\n%s", diff)
 	}
 }
+
+func TestATeamsRegistryLoginIsBackedUpForAnArtifact(t *testing.T) {
+	objects := parse(t, `{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: web}, spec: {serviceAccountRef: {namespace: team, name: deployer},
+  source: {oci: {credentialsSecretRef: {name: registry}}}}}`)
+
+	if diff := cmp.Diff("[Secret system/registry Secret team/registry]", fmt.Sprint(sorted(references(objects, "system")))); diff != "" {
+		t.Errorf("references (-want +got):\n%s", diff)
+	}
+}
