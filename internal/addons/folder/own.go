@@ -26,7 +26,10 @@ func (t *tree) configuresAddon(name string, data []byte) bool {
 	if fields["apiVersion"] != nil && fields["kind"] != nil {
 		return false
 	}
-	isDefinition := err == nil && len(documents) == 1 && fields["name"] != nil && (fields["helm"] != nil || fields["git"] != nil)
+
+	hasSource := fields["helm"] != nil || fields["git"] != nil || fields["oci"] != nil
+	isDefinition := err == nil && len(documents) == 1 && fields["name"] != nil && hasSource
+
 	return isDefinition || t.isValuesFile(name)
 }
 

@@ -62,6 +62,20 @@ func TestPlainFolderIsReadInNameOrder(t *testing.T) {
 	}
 }
 
+func TestDefinitionsBesideManifestsAreSkipped(t *testing.T) {
+	for _, source := range []string{"helm", "git", "oci"} {
+		files := fstest.MapFS{
+			"a.yaml":     {Data: []byte(configMap("a"))},
+			"other.yaml": {Data: []byte("name: other\nnamespace: shop\n" + source + ": {}\n")},
+		}
+
+		got, err := folder.Build(t.Context(), files, ".", folder.Options{})
+		if diff := cmp.Diff([]string{"a.yaml: ConfigMap a"}, describeObjects(got)); diff != "" || err != nil {
+			t.Errorf("beside a definition with %s: error %v; objects (-want +got):\n%s", source, err, diff)
+		}
+	}
+}
+
 func TestRenderRepositoryRoot(t *testing.T) {
 	files := fstest.MapFS{"a.yaml": {Data: []byte(configMap("a"))}}
 	for _, dir := range []string{"", ".", "./"} {
