@@ -28,9 +28,11 @@ func downgrade(a *addons.Addon, applied storage.Render, pv *Preview) string {
 	if wanted == nil || pv.Rollback.Revision > 0 || chartOf(applied) != chartOf(next) {
 		return ""
 	}
+
+	// An artifact's version is its tag, which has an underscore for the plus sign of build metadata.
 	allowed, err1 := semver.NewConstraint(wanted.Version)
-	from, err2 := semver.NewVersion(applied.Version)
-	to, err3 := semver.NewVersion(next.Version)
+	from, err2 := semver.NewVersion(strings.ReplaceAll(applied.Version, "_", "+"))
+	to, err3 := semver.NewVersion(strings.ReplaceAll(next.Version, "_", "+"))
 	if err1 != nil || err2 != nil || err3 != nil || !to.LessThan(from) || !allowed.Check(from) {
 		return ""
 	}
