@@ -12,8 +12,12 @@ import (
 )
 
 // maxTarBytes bounds a decompressed archive. It has room for the headers and padding of maxReads files, and stops an
-// archive that consists of endless folders or long names.
+// archive that consists of long names.
 const maxTarBytes = 2 * maxBytes
+
+// maxFolders bounds the time of a walk, because fstest.MapFS scans all its entries to list one folder. A walk of 5,000
+// folders with a file each takes about 2 s.
+const maxFolders = maxReads
 
 var errUnpackedSize = fmt.Errorf("it exceeds the limit of %d MiB when unpacked; split it", maxBytes>>20)
 
@@ -39,7 +43,10 @@ func Unpack(archive io.Reader) (fs.FS, error) {
 func readTar(archive *tar.Reader) (fs.FS, error) {
 	files := fstest.MapFS{}
 
-	var used usage
+	var (
+		used    usage
+		folders int
+	)
 
 	for {
 		header, err := archive.Next()
@@ -58,8 +65,12 @@ func readTar(archive *tar.Reader) (fs.FS, error) {
 			continue
 		case !fs.ValidPath(name):
 			return nil, fmt.Errorf("the path %.200q leads outside of it", header.Name)
+		case header.Typeflag == tar.TypeDir && folders == maxFolders:
+			return nil, fmt.Errorf("it exceeds the limit of %d folders; split it", maxFolders)
 		case header.Typeflag == tar.TypeDir:
 			files[name] = &fstest.MapFile{Mode: fs.ModeDir}
+			folders++
+
 			continue
 		case header.Typeflag != tar.TypeReg:
 			return nil, fmt.Errorf("%.200q is a link or a special file; replace it with a regular file", header.Name)

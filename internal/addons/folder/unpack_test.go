@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 	"testing"
 
@@ -87,7 +88,8 @@ func TestUnpackRefusesWhatAFolderCannotHold(t *testing.T) {
 		"a large file":          {tarOf(t, tar.Header{Name: "a", Size: 16<<20 + 1}), size},
 		"large files together":  {tarOf(t, tar.Header{Name: "a", Size: 16 << 20}, tar.Header{Name: "b", Size: 1}), size},
 		"too many files":        {tarOf(t, numbered(5001, tar.TypeReg)...), "limit of 5000 files"},
-		"endless folders":       {tarOf(t, numbered(70_000, tar.TypeDir)...), size},
+		"too many folders":      {tarOf(t, numbered(5001, tar.TypeDir)...), "limit of 5000 folders"},
+		"endless names":         {tarOf(t, slices.Repeat([]tar.Header{{Name: strings.Repeat("a", 1<<19)}}, 70)...), size},
 		"a truncated archive":   {whole[:len(whole)/2], "unexpected EOF"},
 		"a manifest as a layer": {[]byte("kind: ConfigMap\n"), "not compressed with gzip"},
 	} {
