@@ -19,7 +19,8 @@ import (
 // setInventory sets out.Inventory, the list of the add-on's objects that is to be stored next. It also sets that
 // list's digest, and the health of the objects that are already applied.
 func (p *planning) setInventory(ctx context.Context, secrets mask.Mask) error {
-	a, out := p.addon, p.out
+	a := p.addon
+	out := p.out
 	previous := p.before.inventory
 	applied := previous
 

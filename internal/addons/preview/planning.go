@@ -174,6 +174,7 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 		return err
 	}
 	out.PlanDigest = before.samePlan(out)
+
 	return p.setInventory(ctx, secrets)
 }
 

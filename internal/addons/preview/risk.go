@@ -33,6 +33,7 @@ func downgrade(a *addons.Addon, applied storage.Render, pv *Preview) string {
 	allowed, err1 := semver.NewConstraint(wanted.Version)
 	from, err2 := semver.NewVersion(strings.ReplaceAll(applied.Version, "_", "+"))
 	to, err3 := semver.NewVersion(strings.ReplaceAll(next.Version, "_", "+"))
+
 	if err1 != nil || err2 != nil || err3 != nil || !to.LessThan(from) || !allowed.Check(from) {
 		return ""
 	}
