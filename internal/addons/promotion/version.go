@@ -85,6 +85,12 @@ func (r VersionRange) newest(floor *semver.Version, runs []Run, selected func(Ru
 // parse returns the version of a revision, or nil if it is not in the range.
 func (r VersionRange) parse(revision string) *semver.Version {
 	text, sameChart := r.source.VersionIn(revision)
+
+	// An earlier oci.tag such as 42 or 1.3 parses as a version, but a pin to it would be a range that never selects that tag.
+	if r.source.OCI != nil && !isExactVersion(text) {
+		return nil
+	}
+
 	v, err := semver.NewVersion(text)
 	if !sameChart || err != nil || !r.allowed.Check(v) {
 		return nil

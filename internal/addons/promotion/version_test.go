@@ -93,3 +93,17 @@ func TestPinResolvesARangeToWhatEveryClusterRan(t *testing.T) {
 		}
 	}
 }
+
+func TestPinSkipsATagThatNoRangeSelects(t *testing.T) {
+	versions, _ := RangeOf(&addons.AddonSource{OCI: &addons.OCISource{Repo: "oci://registry.example/shop", Semver: ">=1.0.0"}})
+
+	// Both clusters ran such a tag before the definition changed from oci.tag to oci.semver.
+	for _, tag := range []string{"42", "20260105", "1.3"} {
+		earlier := addons.ArtifactRevision(tag, "sha256:aa")
+		staging := on(running(earlier, 60), running(addons.ArtifactRevision("1.2.0", "sha256:bb"), 60))
+
+		if got := versions.Pin("shop", earlier, time.Hour, []Report{staging}); got != "1.2.0" {
+			t.Errorf("after the tag %s: pinned %q, want 1.2.0", tag, got)
+		}
+	}
+}
