@@ -8,6 +8,8 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
+	"strings"
 	"testing/fstest"
 )
 
@@ -22,7 +24,7 @@ const maxFolders = maxReads
 var errUnpackedSize = fmt.Errorf("it exceeds the limit of %d MiB when unpacked; split it", maxBytes>>20)
 
 // Unpack reads a tar archive that is compressed with gzip into memory. All its files together must be within the limits of
-// one render. It refuses links, special files and paths that leave the archive.
+// one render. It refuses links, special files, paths that leave the archive, and a path that is both a file and a folder.
 func Unpack(archive io.Reader) (fs.FS, error) {
 	decompressed, err := gzip.NewReader(archive)
 	if err != nil {
@@ -46,12 +48,13 @@ func readTar(archive *tar.Reader) (fs.FS, error) {
 	var (
 		used    usage
 		folders int
+		paths   []string
 	)
 
 	for {
 		header, err := archive.Next()
 		if errors.Is(err, io.EOF) {
-			return files, nil
+			return files, rejectFilesAsFolders(paths)
 		}
 
 		if err != nil {
@@ -69,6 +72,7 @@ func readTar(archive *tar.Reader) (fs.FS, error) {
 			return nil, fmt.Errorf("it exceeds the limit of %d folders; split it", maxFolders)
 		case header.Typeflag == tar.TypeDir:
 			files[name] = &fstest.MapFile{Mode: fs.ModeDir}
+			paths = append(paths, name+"/")
 			folders++
 
 			continue
@@ -86,7 +90,23 @@ func readTar(archive *tar.Reader) (fs.FS, error) {
 		}
 
 		files[name] = &fstest.MapFile{Data: data}
+		paths = append(paths, name)
 		used.reads++
 		used.bytes += len(data)
 	}
+}
+
+// rejectFilesAsFolders returns an error if a file has the path of a folder, because one would hide the other. It sorts
+// paths, in which a folder ends with a slash.
+func rejectFilesAsFolders(paths []string) error {
+	slices.Sort(paths)
+
+	for _, name := range paths {
+		i, _ := slices.BinarySearch(paths, name+"/")
+		if i < len(paths) && strings.HasPrefix(paths[i], name+"/") {
+			return fmt.Errorf("%.200q is both a file and a folder; remove one of them", name)
+		}
+	}
+
+	return nil
 }

@@ -74,6 +74,8 @@ func TestUnpackReadsFilesAndFolders(t *testing.T) {
 func TestUnpackRefusesWhatAFolderCannotHold(t *testing.T) {
 	const link, outside, size = "is a link or a special file", "leads outside", "limit of 16 MiB"
 
+	const both = `"a" is both a file and a folder`
+
 	whole := tarOf(t, tar.Header{Name: "a", Size: 1 << 20})
 
 	for name, test := range map[string]struct {
@@ -85,6 +87,9 @@ func TestUnpackRefusesWhatAFolderCannotHold(t *testing.T) {
 		"a pipe":                {tarOf(t, tar.Header{Name: "a", Typeflag: tar.TypeFifo}), link},
 		"a parent folder":       {tarOf(t, tar.Header{Name: "a/../../b"}), outside},
 		"an absolute path":      {tarOf(t, tar.Header{Name: "/a"}), outside},
+		"a path below a file":   {tarOf(t, tar.Header{Name: "a"}, tar.Header{Name: "a/b/c.yaml"}), both},
+		"a file over a path":    {tarOf(t, tar.Header{Name: "a/b/c.yaml"}, tar.Header{Name: "./a"}), both},
+		"a folder over a file":  {tarOf(t, tar.Header{Name: "a"}, tar.Header{Name: "a/", Typeflag: tar.TypeDir}), both},
 		"a large file":          {tarOf(t, tar.Header{Name: "a", Size: 16<<20 + 1}), size},
 		"large files together":  {tarOf(t, tar.Header{Name: "a", Size: 16 << 20}, tar.Header{Name: "b", Size: 1}), size},
 		"too many files":        {tarOf(t, numbered(5001, tar.TypeReg)...), "limit of 5000 files"},
