@@ -1,17 +1,25 @@
 package source_test
 
 import (
+	"context"
+	"crypto/sha256"
 	"fmt"
 	"strings"
 	"testing"
 
+	"helm.sh/helm/v3/pkg/release"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/charts"
 	"example.com/fairlead/internal/addons/charts/registrytest"
+	"example.com/fairlead/internal/addons/manifest"
+	"example.com/fairlead/internal/addons/render"
 	"example.com/fairlead/internal/addons/render/rendertest"
 	"example.com/fairlead/internal/addons/source"
+	"example.com/fairlead/internal/addons/storage"
 )
 
 // pushFiles publishes an artifact, and returns its revision.
@@ -81,4 +89,66 @@ func TestAnArtifactUsesTheIdentityUnlessItIsConfined(t *testing.T) {
 
 	a.Spec.ServiceAccountRef = &addons.ServiceAccountRef{Namespace: w.Namespace, Name: "team"}
 	w.wantPermanentError(a, "an add-on with serviceAccountRef cannot use the worker's identity")
+}
+
+// bareCluster has no objects.
+type bareCluster struct{ source.Cluster }
+
+func (bareCluster) Capabilities(context.Context) (caps render.Capabilities, partial string, err error) {
+	return render.Capabilities{KubeVersion: "v1.34.0"}, "", nil
+}
+
+func (bareCluster) Scope() manifest.Scope {
+	return func(schema.GroupVersionKind) (namespaced, known bool) { return true, true }
+}
+
+func (bareCluster) Lookup(context.Context, render.Question) (map[string]any, error) { return nil, nil }
+
+func (bareCluster) DeletedSecret(string, string) map[string]any { return nil }
+
+func (bareCluster) HelmRelease(context.Context, string, string) (*release.Release, error) {
+	return nil, nil
+}
+
+func TestAPushOfTheSameChartLosesNoGeneratedValue(t *testing.T) {
+	s := &source.Sources{
+		Charts: &charts.Fetcher{Dir: t.TempDir()}, Renderer: rendertest.InProcess{}, Cluster: bareCluster{},
+		Hash: func(b []byte) string { return fmt.Sprintf("%x", sha256.Sum256(b)) },
+	}
+	r := registrytest.Serve(t)
+	a := parseAddon(t, fmt.Sprintf("oci: {repo: %q, semver: 1.x}\n", r.Repo))
+	files := map[string]string{
+		"Chart.yaml":       chartYAML,
+		"templates/a.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {password: p{{ randAlphaNum 20 }} }}",
+	}
+
+	renderWith := func(known ...storage.Render) source.Rendered {
+		rendered, err := s.Render(t.Context(), a, known...)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		return rendered
+	}
+
+	pushFiles(t, r, "1.0.0", files)
+	other := renderWith()
+
+	// A user has approved the password of the applied render, and a drift correction is planned after the next push.
+	applied := renderWith().Render
+	applied.Uncertain = "the password"
+	a.Status = addons.AddonStatus{Adopted: true, AppliedHash: applied.Content, ReleaseRevision: 1}
+
+	pushFiles(t, r, "1.1.0", files)
+	planned := renderWith(applied).Render
+
+	if losses := renderWith(planned, applied).Losses; len(losses) > 0 {
+		t.Errorf("losses = %v, want none", losses)
+	}
+
+	applied.Set = other.Set
+
+	if losses := renderWith(planned, applied).Losses; len(losses) != 1 {
+		t.Errorf("losses = %v, want one if the applied render has another password", losses)
+	}
 }

@@ -35,8 +35,9 @@ func (r *rendering) reuse(ctx context.Context, known []storage.Render) (Rendered
 // losses returns the generated values that applying out would replace.
 func (r *rendering) losses(out Rendered, known []storage.Render) (losses []harmgate.Finding) {
 	// The same revision was rendered again after a change in the cluster. The applied render is last in known.
+	// A copy of it that only has a newer artifact's revision replaces nothing.
 	for i, k := range known {
-		if i > out.Known && r.applied(k) && k.Input.Content == r.inputDigest {
+		if i > out.Known && r.applied(k) && k.Input.Content == r.inputDigest && !sameObjects(out.Set, k.Set) {
 			losses = lossOf(out.Uncertain, "the cluster changed, and the random value of "+out.Uncertain+
 				" cannot be carried over; approving regenerates the chart's random values, as helm upgrade would")
 		}
