@@ -3,6 +3,8 @@
 package appset
 
 import (
+	"bytes"
+	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
@@ -62,14 +64,17 @@ type expansion struct {
 	values, text int
 }
 
-// expand runs in the child process. It encodes each Application at once, because its maps take ten times the memory.
-func expand(_ context.Context, set request, ask isolate.Ask[question, answer]) ([]json.RawMessage, error) {
+// expand runs in the child process, and returns the Applications as compressed lines of JSON. Their maps would take ten
+// times the memory of that text, and the reply is copied several times on its way to the parent.
+func expand(_ context.Context, set request, ask isolate.Ask[question, answer]) ([]byte, error) {
 	e := expansion{ask: ask, parsed: map[[2]string]*template.Template{}}
 	if err := convert(set.Spec, &e.spec); err != nil {
 		return nil, fmt.Errorf("spec: %w", err)
 	}
 
-	var apps []json.RawMessage
+	var apps bytes.Buffer
+
+	compressor := gzip.NewWriter(&apps)
 
 	for i, generator := range e.Generators {
 		all, err := e.generate(generator)
@@ -84,10 +89,13 @@ func expand(_ context.Context, set request, ask isolate.Ask[question, answer]) (
 				return nil, err
 			}
 
-			apps = append(apps, app)
+			_, _ = compressor.Write(append(app, '\n')) // a buffer cannot fail
 		}
 	}
-	return apps, nil
+
+	err := compressor.Close()
+
+	return apps.Bytes(), err
 }
 
 // count adds n values, and returns an error once there are too many.

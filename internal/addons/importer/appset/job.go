@@ -1,6 +1,8 @@
 package appset
 
 import (
+	"bytes"
+	"compress/gzip"
 	"context"
 	"encoding/json"
 	"io/fs"
@@ -13,7 +15,7 @@ import (
 // This file expands an ApplicationSet in a child process with limits, because a template function such as repeat can
 // take any memory and time. Files and clusters stay in the parent, which the child queries.
 
-var expandJob = isolate.Register(isolate.Job[request, []json.RawMessage, question, answer]{
+var expandJob = isolate.Register(isolate.Job[request, []byte, question, answer]{
 	Name: "expand the ApplicationSet", Chart: true, Small: true, Run: expand,
 })
 
@@ -37,9 +39,17 @@ type answer struct {
 
 // Expand returns the Applications that the ApplicationSet generates.
 func Expand(ctx context.Context, set *unstructured.Unstructured, in Inputs) (apps []*unstructured.Unstructured, _ error) {
-	encoded, err := expandJob.Call(ctx, request{Namespace: set.GetNamespace(), Spec: set.Object["spec"]}, in.answer)
-	if err == nil {
-		err = convert(encoded, &apps)
+	compressed, err := expandJob.Call(ctx, request{Namespace: set.GetNamespace(), Spec: set.Object["spec"]}, in.answer)
+	if err != nil {
+		return nil, err
+	}
+
+	text, err := gzip.NewReader(bytes.NewReader(compressed))
+
+	for lines := json.NewDecoder(text); err == nil && lines.More(); {
+		app := &unstructured.Unstructured{}
+		err = lines.Decode(app)
+		apps = append(apps, app)
 	}
 
 	return apps, err
