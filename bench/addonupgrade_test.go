@@ -18,23 +18,27 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
+// upgradedCharts is small, so that the counts do not depend on the machine's speed. If an upgrade waits behind many others,
+// its cached sets expire, and its health is polled meanwhile.
+const upgradedCharts = 10
+
 // costs holds the mean counts for one add-on, by the name of the metric.
 type costs map[string]float64
 
 // upgradeLimits has what one upgrade may cost. Lower a limit when a change saves some of it. The counts of requests, tasks
 // and events depend a little on timing, so their limits leave a margin.
 var upgradeLimits = map[string]costs{
-	"progressing": {"requests": 48, "status-writes": 2.2, "previews": 1.1, "activities": 2.2, "workflow-tasks": 11, "events": 59},
-	"healthy":     {"requests": 42, "status-writes": 2.2, "previews": 1.1, "activities": 2.2, "workflow-tasks": 7.5, "events": 42},
+	"progressing": {"requests": 46, "status-writes": 2.2, "previews": 1.1, "activities": 2.2, "workflow-tasks": 11, "events": 59},
+	"healthy":     {"requests": 38, "status-writes": 2.2, "previews": 1.1, "activities": 2.2, "workflow-tasks": 7.5, "events": 42},
 }
 
-// BenchmarkAddonUpgrade100 counts what it costs to upgrade a chart in git. One commit changes a value of 100 charts of
+// BenchmarkAddonUpgrade counts what it costs to upgrade a chart in git. One commit changes a value of all charts, each of
 // four objects. The add-ons are first still waiting for their pods, and then healthy. Each preview renders the chart.
 //
 // It fails if a count exceeds its limit. It logs the requests by verb and resource, and the activities by type.
-func BenchmarkAddonUpgrade100(b *testing.B) {
+func BenchmarkAddonUpgrade(b *testing.B) {
 	for b.Loop() {
-		for situation, counts := range checkUpgradeCosts(b, min(helmReleases, *addonSize)) {
+		for situation, counts := range checkUpgradeCosts(b) {
 			for name, count := range counts {
 				b.ReportMetric(count, situation+"-"+name)
 			}
@@ -44,9 +48,9 @@ func BenchmarkAddonUpgrade100(b *testing.B) {
 	}
 }
 
-// checkUpgradeCosts upgrades n charts in each situation, and returns the costs. It fails if one exceeds its limit.
-func checkUpgradeCosts(tb testing.TB, n int) map[string]costs {
-	f := newUpgradeFleet(tb, n)
+// checkUpgradeCosts upgrades the charts in each situation, and returns the costs. It fails if one exceeds its limit.
+func checkUpgradeCosts(tb testing.TB) map[string]costs {
+	f := newUpgradeFleet(tb, upgradedCharts)
 	all := map[string]costs{"progressing": f.upgrade("second")}
 
 	f.becomeHealthy()
